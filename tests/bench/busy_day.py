@@ -36,7 +36,7 @@ import time
 
 import cloud_disk
 import disks
-import kafka_fleet
+import kafka_tools
 import run
 from versus_report import number
 
@@ -100,7 +100,7 @@ class Day:
         if PHASES_WITH_LARGE_TOPIC & set(self.options.phases):
             self.fill('large', self.options.large_mb)
         self.live = stack.enter_context(subprocess.Popen(
-            [*kafka_fleet.java(), *JVM_OPTIONS, pathlib.Path(__file__).with_name('Live.java'), fleet.bootstrap, 'live',
+            [*kafka_tools.java(), *JVM_OPTIONS, pathlib.Path(__file__).with_name('Live.java'), fleet.bootstrap, 'live',
              str(LIVE_RECORD_BYTES)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         print(self.options.rate, file=self.live.stdin)
         self.sample(self.options.rate)

@@ -26,10 +26,11 @@ import time
 
 import cloud_disk
 import kafka_fleet
+import kafka_tools
 import replicas
 import run
 from end_to_end import SIZE
-from versus_kafka import TRAFFIC, cpu_seconds, resident_mb, rest_disk
+from measuring import TRAFFIC, cpu_seconds, idle_seconds, resident_mb, rest_disk
 from versus_report import number
 
 WORKLOADS = {
@@ -73,8 +74,7 @@ def counters(fleet, sync=True):
         cloud_disk.call('sync', '--file-system', *fleet.bench.disks)
     rows = [pathlib.Path(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat').read_text().split()
             for device in {os.stat(disk).st_dev for disk in fleet.bench.disks}]
-    idle = sum(map(int, pathlib.Path('/proc/stat').read_text().split()[4:6])) / os.sysconf('SC_CLK_TCK')
-    return (time.monotonic(), cpu_seconds(fleet.processes), idle, sum(int(row[4]) for row in rows),
+    return (time.monotonic(), cpu_seconds(fleet.processes), idle_seconds(), sum(int(row[4]) for row in rows),
             sum(int(row[6]) for row in rows) * 512)
 
 
@@ -166,7 +166,7 @@ def main():
             stack.enter_context(cloud_disk.mounted(f'{bench.scratch}/disk-{count}', options.cloud, model)).folder
             if options.cloud else bench.scratch for count in range(options.nodes)]
         java = stack.enter_context(subprocess.Popen(
-            [*kafka_fleet.java(), '-XX:+UseSerialGC', '-Xmx512m', pathlib.Path(__file__).with_name('Writers.java')],
+            [*kafka_tools.java(), '-XX:+UseSerialGC', '-Xmx512m', pathlib.Path(__file__).with_name('Writers.java')],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         fleets = [stack.enter_context(Kafka(bench, options.nodes) if side == 'kafka' else Millrace(bench, side))
                   for side in options.side]

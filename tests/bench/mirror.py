@@ -31,7 +31,7 @@ import kafka_fleet
 import replicas
 import run
 from end_to_end import PARTITIONS, SIZE
-from versus_kafka import RATE, cpu_seconds
+from measuring import cpu_seconds
 from versus_report import spread
 
 # From tests/conformance.
@@ -43,6 +43,7 @@ LINK = "source"
 WINDOW = (0.1, 0.9)
 SAMPLE_S = 0.02
 TIMEOUT_S = 180
+RATE = 2000  # records a second
 JVM_OPTIONS = [*kafka_fleet.JVM_OPTIONS, "-Xms1g", "-Xmx1g"]
 IDLE_TOPICS, IDLE_PARTITIONS = 10, 1000
 COMPARED, COMPARED_PARTITIONS = 1000, (1, 4)

@@ -3,7 +3,7 @@
 
     tests/bench/queues.py --build build/release         about four minutes after the downloads
 
-Each system has three controllers and three brokers with default settings, as in versus_kafka.py, so Millrace syncs
+Each system has three controllers and three brokers with default settings, so Millrace syncs
 every acknowledgement to disk and Kafka does not. The topic has three partitions, three replicas and records of 1 KiB.
 In each round a new share group of librdkafka consumers accepts the whole topic. A round is measured from its first
 record until the last acknowledgement is confirmed.
@@ -18,9 +18,10 @@ import sys
 import time
 
 import kafka_fleet
+import kafka_tools
 import replicas
 import run
-from versus_kafka import TRAFFIC, cpu_seconds
+from measuring import TRAFFIC, cpu_seconds
 
 TOPIC, PARTITIONS = "jobs", 3
 
@@ -68,7 +69,7 @@ def report(results):
     def spread(values, digits):
         return f"{statistics.median(values):,.{digits}f} ({min(values):,.{digits}f} to {max(values):,.{digits}f})"
 
-    print(f"| median (range) | Millrace | Apache Kafka {kafka_fleet.version()} | ratio |\n|---|---|---|---|")
+    print(f"| median (range) | Millrace | Apache Kafka {kafka_tools.version()} | ratio |\n|---|---|---|---|")
     for column, (title, digits) in enumerate((("records per second", 0), ("server CPU per record, microseconds", 2))):
         ours, theirs = ([row[column] for row in results[name]] for name in ("millrace", "kafka"))
         ratios = [one / other for one, other in zip(ours, theirs, strict=True)]
@@ -91,7 +92,7 @@ def main():
     options.records -= options.records % PARTITIONS
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
     python = run.python_with_clients()
-    kafka_fleet.java()
+    kafka_tools.java()
     bench = run.Bench(options)
     with replicas.Fleet(bench, [], controllers=3) as millrace, kafka_fleet.KafkaFleet(bench) as kafka:
         results = measure(bench, python, {"millrace": millrace, "kafka": kafka})

@@ -16,10 +16,9 @@ import ssl
 import subprocess
 import time
 
-import kafka_fleet
+import measuring
 import replicas
 import run
-import versus_kafka
 
 BEFORE_S, AFTER_S = 5, 12
 LEDGER = """
@@ -108,7 +107,7 @@ def measure(bench, enabled):
         multiprocessing.Process(target=hold_crowd, daemon=True, args=(
             [healthy[i % 2][1] for i in range(count)], path("authority.pem"), seconds, results)).start()
         results.get(timeout=300)
-        ledger = subprocess.Popen([kafka_fleet.clients.venv_python(), "-c", LEDGER, healthy[0][0], str(seconds)],
+        ledger = subprocess.Popen([run.python_with_clients(), "-c", LEDGER, healthy[0][0], str(seconds)],
                                   stdout=subprocess.PIPE, text=True)
         stack.callback(run.stop, ledger)
         stack.callback(silent.send_signal, signal.SIGCONT)
@@ -125,7 +124,7 @@ def main():
     bench = run.Bench(parse())
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     try:
-        versus_kafka.make_certificate(lambda name: os.path.join(bench.scratch, name))
+        measuring.make_certificate(lambda name: os.path.join(bench.scratch, name))
         for enabled in ("true", "false"):
             measure(bench, enabled)
     finally:

@@ -25,6 +25,7 @@ class Fleet:
         self.controllers = controllers
         self.directory = os.path.join(bench.scratch, self.name)
         self.processes = []
+        self.launched = None  # when the first of them was started
 
     def __enter__(self):
         try:
@@ -57,7 +58,7 @@ class Fleet:
         until = time.monotonic() + self.start_timeout_s
         while self.create("ready", 1, [], check=time.monotonic() > until).returncode != 0:
             self.check_running()
-            time.sleep(0.3)
+            time.sleep(0.05)
 
     def listener_lines(self):
         plain = f"listeners=PLAINTEXT://127.0.0.1:{self.port}"
@@ -91,8 +92,21 @@ class Fleet:
         path = os.path.join(self.directory, name + ".properties")
         with open(path, "w") as file:
             file.write("\n".join(lines) + "\n")
+        self.launch(self.command(program, path))
+
+    def launch(self, words):
+        self.launched = self.launched or time.monotonic()
         with open(os.path.join(self.bench.scratch, self.name + ".log"), "ab") as log:
-            self.processes.append(run.spawn(self.command(program, path), log, None))
+            self.processes.append(run.spawn(words, log, None))
+
+    def kill_and_restart(self):
+        killed, self.processes, self.launched = self.processes, [], None
+        for process in killed:
+            process.kill()
+        for process in killed:
+            process.wait()
+        for process in killed:
+            self.launch(process.args)
 
     def command(self, program, properties):
         return [self.bench.program(program), "--config", properties]

@@ -43,7 +43,7 @@ def parse():
 class Client(threading.Thread):
     def __init__(self, stack, library, *words):
         super().__init__(daemon=True)
-        programs = kafka_fleet.clients
+        programs = importlib.import_module("clients")
         script = os.path.join(run.CONFORMANCE, "clients", "pulse_librdkafka.py")
         program = {"Java": lambda: [*programs.java("client"), "Pulse"],
                    "franz-go": lambda: [programs.go_program(), "pulse"],

@@ -8,7 +8,10 @@ import subprocess
 import sys
 import tempfile
 import time
+import types
 from xml.etree import ElementTree
+
+import kafka_tools
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "conformance"))
 from ports import free_port  # noqa: E402
@@ -52,37 +55,67 @@ def check_modes(programs, port, pid):
 
 
 def made_up_results():
-    """Three rounds, in which every figure of a setup is 1, 4 and 2 times its base."""
-    bases = {"millrace-default": 100, "kafka-flush": 0.125, "millrace-memory": 1234, "kafka-default": 50}
-    transfer = ("mb_per_s", "cpu_us", "resident_mb")
-    latency = ("p50_ms", "p99_ms")
-    workloads = {"produce-1": transfer, "latency-1": latency, "produce-3": transfer, "latency-3": latency}
-    rounds = {workload: [{setup: dict.fromkeys(measures, base * factor) for setup, base in bases.items()}
-                         for factor in (1, 4, 2)] for workload, measures in workloads.items()}
-    return {"kafka": "<4&3>", "machine": {"cores": 2}, "kafka_warmup_s": 150, "seconds": 30, "workloads": rounds}
+    """Three rounds, in which every figure of a setup is 1, 4 and 2 times its base. In `latency`, Kafka's defaults have
+    used up the machine."""
+    bases = {"millrace-memory": 1234, "kafka-default": 50, "millrace-default": 100, "kafka-flush": 0.125}
+
+    def workload(title, measures, starved):
+        rounds = [{setup: dict.fromkeys(measures, base * factor) | {
+            "idle_cores": 0, "tool_cores": 0.5 if setup == starved else 1.2, "server_cores": 1.5 * (setup == starved)}
+            for setup, base in bases.items()} for factor in (1, 4, 2)]
+        return {"title": title, "rounds": rounds}
+
+    return {"millrace": "1", "kafka": "<4&3>", "cores": 2, "brokers": 1, "disk": "a disk", "workloads": {
+        "produce": workload("produce", ("mb_per_s", "cpu_us", "resident_mb"), None),
+        "latency": workload("end to end", ("mean_ms", "cpu_us"), "kafka-default")}}
 
 
 def check_redraw(directory):
-    results, chart = os.path.join(directory, "results.json"), os.path.join(directory, "images", "chart.svg")
+    results, stem = os.path.join(directory, "results.json"), os.path.join(directory, "images", "chart")
     with open(results, "w") as file:
         json.dump(made_up_results(), file)
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "versus_kafka.py")
-    table = subprocess.run([sys.executable, "-B", script, "--redraw", results, "--chart", chart],
+    table = subprocess.run([sys.executable, "-B", script, "--redraw", results, "--output", stem],
                            stdout=subprocess.PIPE, text=True, check=True).stdout
-    cells = "| 200 [100 - 400] | 0.25 [0.125 - 0.5] | 2,470 [1,230 - 4,940] | 100 [50 - 200] |\n"
-    check("the table has the median and range of each measure", table.count(cells) == 10 and "of 3 rounds" in table)
-    svg = ElementTree.parse(chart).getroot()
+    check("the table has the medians, and the range of their ratio",
+          "| produce | 200 MB/s* | 100 MB/s* | 2 [0.5 - 8] | 200 | 100 | 2 [0.5 - 8] |\n" in table)
+    check("a Kafka that lacks processors has no figure", table.count("ms | needs more cores |  |") == 2)
+    svg = ElementTree.parse(stem + ".svg").getroot()
     labels = [text.text for text in svg.findall("{*}text")]
     check("text stays text in the chart", "<4&3>" in labels[0])
-    check("each of eight panels labels its bars", labels.count("2,470") == labels.count("0.25") == 8)
+    check("each of four panels labels its bars", labels.count("2,470") == labels.count("0.25") == 4)
     widths = [float(bar.get("width")) for bar in svg.findall("{*}rect")[1:]]
-    check("bars are in proportion", len(widths) == 32 and abs(widths[2] / widths[0] - 12.34) < 0.2)
+    check("bars are in proportion", len(widths) == 15 and abs(widths[0] / widths[2] - 12.34) < 0.2)
+
+
+def check_broken_runs():
+    """Kafka's tools exit with 0 in all these cases."""
+    def breaks(output, action):
+        runner = types.SimpleNamespace(run=lambda *_: (0, output), process=types.SimpleNamespace(kill=None))
+        try:
+            action(kafka_tools.Tools(runner, "node:9092"))
+        except kafka_tools.BrokenRun:
+            return True
+        return False
+
+    def produce(tools):
+        tools.produce("topic", 10, [], [])
+
+    def consume(tools):
+        tools.consume("topic", "group", 10)
+
+    sent = "{} records sent, 5.0 records/sec (0.1 MB/sec), 1 ms 99.9th.\n"
+    read = "2027-01-04 14:05:27:206, 2027-01-04 14:05:32:391, 0.2, 0.1, {}, 5.0, 4, 5, 0.4, 5.2\n"
+    check("complete runs count", not breaks(sent.format(10), produce) and not breaks(read.format(10), consume))
+    check("a missing record breaks a run", breaks(sent.format(9), produce) and breaks(read.format(9), consume))
+    check("so does an error", breaks("TimeoutException\n" + sent.format(10), produce) and breaks("", consume))
 
 
 def main():
     programs = sys.argv[1]
     with tempfile.TemporaryDirectory() as directory:
         check_redraw(directory)
+    check_broken_runs()
     port = free_port()
     with tempfile.TemporaryDirectory() as directory:
         null = subprocess.Popen([os.path.join(programs, "millrace-null-broker"), directory, str(port), "2"])

@@ -27,7 +27,7 @@ import time
 import mirror
 import replicas
 import run
-from versus_kafka import cpu_seconds, resident_mb
+from measuring import cpu_seconds, resident_mb
 from versus_report import spread
 
 # From tests/conformance.

@@ -1,12 +1,10 @@
-"""The librdkafka clients of versus_kafka.py and queues.py, run by a Python that has confluent-kafka.
+"""The librdkafka clients of disks.py and queues.py, run by a Python that has confluent-kafka.
 
     traffic.py await BOOTSTRAP BROKERS                  waits until the cluster has that many brokers
     traffic.py fill BOOTSTRAP TOPIC RECORDS             writes that many records to each partition
     traffic.py flood BOOTSTRAP TOPIC SECONDS            writes keyed records at full speed, with default settings
-    traffic.py consume BOOTSTRAP TOPIC RAMP SECONDS [KEY=VALUE...]     reads the whole topic, over and over
     traffic.py share BOOTSTRAP TOPIC GROUP CONSUMERS RECORDS     accepts that many records as a share group
 
-consume prints the bytes read so far twice: after RAMP seconds, and SECONDS later.
 share prints the records accepted so far twice: after the first, and at the end.
 """
 import contextlib
@@ -15,11 +13,10 @@ import sys
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
+from confluent_kafka import KafkaException, Producer, ShareConsumer
 from end_to_end import SIZE
 
 TIMEOUT_S = 60
-STEP_RECORDS = 200
 
 
 def wait_for(what, probe):
@@ -87,29 +84,6 @@ def flood(bootstrap, topic, seconds):
     print(count, flush=True)
 
 
-def consume(bootstrap, topic, settings):
-    """Yields the bytes read so far."""
-    # By default the client would pause for a second when its queue is full, and for half a second at the log end.
-    # A short queue keeps it from polling the log end, at the servers' cost, while the application works the queue off.
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "enable.auto.commit": False,
-                         "fetch.queue.backoff.ms": 1, "fetch.wait.max.ms": 5, "queued.min.messages": 10_000,
-                         **settings})
-    starts = [TopicPartition(topic, number, 0) for number in partitions_of(consumer, topic)]
-    backlog = sum(consumer.get_watermark_offsets(start, TIMEOUT_S)[1] for start in starts)
-    consumer.assign(starts)
-    read = 0
-    while True:
-        wanted = min(STEP_RECORDS, backlog - read % backlog)
-        records = consumer.consume(wanted, TIMEOUT_S)
-        if len(records) < wanted or any(record.error() for record in records):
-            raise SystemExit(f"{topic}: not all that was written can be read")
-        read += wanted
-        if read % backlog == 0:
-            for start in starts:
-                consumer.seek(start)
-        yield read * SIZE
-
-
 def share(bootstrap, topic, group, consumers, records):
     """Each poll accepts the records of the previous one."""
     counts, begun = [0] * consumers, threading.Event()
@@ -139,16 +113,6 @@ def share(bootstrap, topic, group, consumers, records):
     os._exit(1)  # the consumers would poll for ever
 
 
-def report_windows(progress, durations):
-    """A window lasts until there is progress, so that no rate is zero."""
-    done = next(progress)
-    for seconds in durations:
-        before, until = done, time.monotonic() + float(seconds)
-        while done == before or time.monotonic() < until:
-            done = next(progress)
-        print(done, flush=True)
-
-
 def main(mode, bootstrap, *words):
     if mode == "await":
         client = Producer({"bootstrap.servers": bootstrap})
@@ -157,8 +121,6 @@ def main(mode, bootstrap, *words):
         Writer(bootstrap, words[0]).fill(int(words[1]))
     elif mode == "flood":
         flood(bootstrap, words[0], float(words[1]))
-    elif mode == "consume":
-        report_windows(consume(bootstrap, words[0], dict(word.split("=", 1) for word in words[3:])), words[1:3])
     elif mode == "share":
         share(bootstrap, words[0], words[1], int(words[2]), int(words[3]))
     else:

@@ -1,19 +1,22 @@
 #!/usr/bin/env python3
-"""Runs the same clients against Millrace and Apache Kafka, prints a table, stores the results and draws a chart.
+"""Compares Millrace with Apache Kafka, using Kafka's own tools. Prints a table, and writes it, a chart and the figures.
 
-    tests/bench/versus_kafka.py                             measures all workloads
-    tests/bench/versus_kafka.py produce-3 consume-tls-1     measures these; the number is that of the brokers
-    tests/bench/versus_kafka.py --redraw RESULTS.json       prints the table and draws the chart of an earlier run
+    tests/bench/versus_kafka.py                             all workloads, in about 15 minutes
+    tests/bench/versus_kafka.py produce latency             only these
+    sudo tests/bench/versus_kafka.py --cloud                on an emulated cloud disk
+    tests/bench/versus_kafka.py --redraw RESULTS.json       the table and the chart of an earlier run
 
-Both systems run on this machine with default settings; kafka_fleet.py has the exceptions. Each round measures both, one
-after the other, while the other is idle. Topics have a replica on every broker. Kafka's Java producer writes at full
-speed with its defaults; librdkafka consumes and measures latency. Kafka comes from Maven Central, librdkafka from PyPI.
+Both systems run on this machine, and each round measures them in turn. Servers and clients have their default settings,
+apart from SETTINGS here and in kafka_fleet.py. Topics have six partitions and a replica on every broker. Records have
+1 KiB and acks=all unless the workload says otherwise. If a tool reports an error or a record is missing, the command
+fails and writes no results.
 
-All workloads take about 25 minutes. The run needs a JDK, Maven, 6 GB of memory, and 10 GB of disk space.
+It needs the programs that ./start builds, a JDK, openssl, 4 GB of memory and 10 GB of disk space. Kafka's jars come
+from Maven Central, or from the mirror in MAVEN_REPOSITORY. Nothing else should run meanwhile.
 """
 import argparse
+import contextlib
 import datetime
-import itertools
 import json
 import os
 import pathlib
@@ -24,199 +27,138 @@ import subprocess
 import sys
 import time
 
-import end_to_end
+import cloud_disk
 import kafka_fleet
+import kafka_tools
+import measuring
 import replicas
 import run
 import versus_report
+from versus_workloads import WIDE, WORKLOADS, System, write_payloads
 
-TRAFFIC = os.path.join(os.path.dirname(os.path.abspath(__file__)), "traffic.py")
-JAVA_TRAFFIC = os.path.join(os.path.dirname(TRAFFIC), "Traffic.java")
-# Topic configs by column of the table, in the order of the even rounds. The first two are the defaults.
-SETUPS = {"millrace-default": (), "kafka-default": (), "millrace-memory": ("durability=memory",),
-          "kafka-flush": ("flush.messages=1",)}
-RATE = 2000
-# With five requests in flight, as in traffic.py, a server that falls behind gets larger batches and catches up.
-LATENCY_PRODUCER = {"linger.ms": 0, "max.in.flight": 5}
-# A run begins once all servers together use less than this share of a core, or after the timeout.
-IDLE_CORES, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.25, 0.2, 1
-# Before that, the disk must be rested: so many small syncs in a row each end in time.
-REST_SYNCS, REST_SYNC_S, REST_PAUSE_S, REST_TIMEOUT_S = 40, 0.02, 0.01, 120
+# Of both systems. The tools do not count this wait, but it would lengthen the comparison.
+SETTINGS = ["group.initial.rebalance.delay.ms=0"]
+# The data of a run with many partitions.
+WIDE_RECORDS = 300_000
+CLOUD_MEMORY_BYTES = 4 << 30
 
 
-def cpu_seconds(processes):
-    """By the clocks that clock_getcpuclockid(3) names: the ticks in /proc are too coarse for a consumer's run."""
-    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
+def make_fleet(bench, system):
+    brokers, keystore = bench.options.brokers, os.path.join(bench.scratch, "server.pem")
+    if system == "kafka":
+        return kafka_fleet.KafkaFleet(bench, brokers, keystore, SETTINGS)
+    fleet = replicas.Fleet(bench, SETTINGS, brokers, brokers, keystore)
+    fleet.name = system
+    return fleet
 
 
-def resident_mb(processes):
-    pages = sum(int(pathlib.Path(f"/proc/{one.pid}/statm").read_text().split()[1]) for one in processes)
-    return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
+def system_of(setup):
+    return setup.partition("-")[0]
 
 
-def rest_disk(directory):
-    """Writeback, and a file system that discards freed blocks, delay every sync for a while after a run."""
-    os.sync()
-    until, calm = time.monotonic() + REST_TIMEOUT_S, 0
-    with open(os.path.join(directory, "probe"), "wb", buffering=0) as probe:
-        while calm < REST_SYNCS:
-            began = time.monotonic()
-            if began > until:
-                raise SystemExit(f"the disk is still busy after {REST_TIMEOUT_S} s")
-            probe.write(bytes(4096))
-            os.fdatasync(probe)
-            calm = calm + 1 if time.monotonic() - began < REST_SYNC_S else 0
-            time.sleep(REST_PAUSE_S)
+def run_rounds(options, name, workload, run_once):
+    """Every second round reverses the order of the setups."""
+    rounds = [{} for _ in range(options.rounds)]
+    for number, figures in enumerate(rounds):
+        for setup in workload.setups[::-1 if number % 2 else 1]:
+            figures[setup] = run_once(setup)
+            text = " ".join(f"{key}={versus_report.number(value)}" for key, value in figures[setup].items())
+            run.say(f"{name}, round {number + 1}, {setup}: {text}")
+    return {"title": workload.title, "rounds": rounds}
 
 
-def make_certificate(path):
-    """Writes authority.pem for clients and server.pem for servers. `path` gives the path for a file's name."""
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-subj", "/CN=bench", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", path("key.pem"),
-                    "-out", path("authority.pem")], check=True, stderr=subprocess.DEVNULL)
-    with open(path("server.pem"), "w") as server:
-        for name in ("key.pem", "authority.pem"):
-            with open(path(name)) as file:
-                server.write(file.read())
+def measure_warm(options, systems, name, workload):
+    run.say(f"{name}: warming up")
+    until = time.monotonic() + options.kafka_warmup
+    records = {setup: systems[system_of(setup)].find_records(workload, setup, until * (setup == "kafka-default"))
+               for setup in sorted(workload.setups)}
+    return run_rounds(options, name, workload,
+                      lambda setup: systems[system_of(setup)].run(workload, setup, records[setup]))
 
 
-class System:
-    """Runs the workloads on one cluster. Every writer has a new topic, so that none pays for another's writeback."""
+def measure_fresh(bench, runner, name, workload):
+    """Each run has new servers."""
+    def run_once(setup):
+        with make_fleet(bench, system_of(setup)) as fleet:
+            system = System(fleet, runner)
+            if workload.kind != "start":
+                for _ in range(2):
+                    system.run(WORKLOADS["produce-keyed"], setup, WIDE_RECORDS)
+            return system.run(workload, setup, WIDE_RECORDS)
 
-    def __init__(self, fleet, python, producer):
-        self.fleet, self.python, self.producer, self.options = fleet, python, producer, fleet.bench.options
-        self.authority = os.path.join(fleet.bench.scratch, "authority.pem")
-        self.topic_numbers = itertools.count()
-        self.backlog, self.warm = None, False
-
-    def client(self, *words):
-        return [self.python, "-B", TRAFFIC, *map(str, words)]
-
-    def create_topic(self, setup, records):
-        topic = f"run{next(self.topic_numbers)}"
-        self.fleet.create(topic, end_to_end.PARTITIONS,
-                          [f"min.insync.replicas={min(2, self.fleet.brokers)}", *SETUPS[setup]])
-        subprocess.run(self.client("fill", self.fleet.bootstrap, topic, records), check=True)
-        return topic
-
-    def settle(self):
-        """Waits for the disk, and for what the servers still do, such as compiling."""
-        rest_disk(self.fleet.bench.scratch)
-        until = time.monotonic() + IDLE_TIMEOUT_S
-        while time.monotonic() < until:
-            before = cpu_seconds(self.fleet.processes)
-            time.sleep(IDLE_SAMPLE_S)
-            if cpu_seconds(self.fleet.processes) - before < IDLE_CORES * IDLE_SAMPLE_S:
-                return
-
-    def sample(self, client):
-        """Samples the servers at both ends of the client's window."""
-        samples = [(int(line), time.monotonic(), cpu_seconds(self.fleet.processes))
-                   for line in itertools.islice(client.stdout, 2)]
-        if len(samples) < 2:
-            raise SystemExit(f"the client failed on {self.fleet.name}")
-        moved, elapsed, cpu = (end - begin for begin, end in zip(*samples, strict=True))
-        return {"mb_per_s": moved / 1e6 / elapsed, "cpu_us": cpu * 1e6 / (moved / end_to_end.SIZE)}
-
-    def produce(self, topic, tls, durations):
-        settings = [f"bootstrap.servers={self.fleet.tls_bootstrap if tls else self.fleet.bootstrap}"]
-        if tls:
-            settings += ["security.protocol=SSL", "ssl.truststore.type=PEM",
-                         f"ssl.truststore.location={self.authority}"]
-        print(topic, *durations, *settings, sep="\t", file=self.producer.stdin, flush=True)
-        result = self.sample(self.producer)
-        self.producer.stdout.readline()
-        return result if tls else {**result, "resident_mb": resident_mb(self.fleet.processes)}
-
-    def consume(self, setup, tls, durations):
-        records = self.options.backlog_mb * 1_000_000 // end_to_end.SIZE // end_to_end.PARTITIONS
-        self.backlog = self.backlog or self.create_topic(setup, records)
-        self.settle()
-        words = ["consume", self.fleet.tls_bootstrap if tls else self.fleet.bootstrap, self.backlog, *durations]
-        if tls:
-            words += ["security.protocol=SSL", f"ssl.ca.location={self.authority}"]
-        with subprocess.Popen(self.client(*words), stdout=subprocess.PIPE) as client:
-            return self.sample(client)
-
-    def run_once(self, label, workload, setup, seconds):
-        began, tls, durations = time.monotonic(), "tls" in workload, (self.options.warmup, seconds)
-        if workload.startswith("consume"):
-            result = self.consume(setup, tls, durations)
-        else:
-            topic = self.create_topic(setup, 1)
-            self.settle()
-            result = (self.produce(topic, tls, durations) if workload.startswith("produce") else
-                      end_to_end.run_clients(self.python, self.fleet, topic, LATENCY_PRODUCER, RATE, durations))
-            self.fleet.delete(topic)
-        self.fleet.check_running()
-        figures = " ".join(f"{key}={versus_report.number(value)}" for key, value in result.items())
-        run.say(f"{label}, {workload}, {setup} ({time.monotonic() - began:.1f} s): {figures}")
-        return result
+    return run_rounds(bench.options, name, workload, run_once)
 
 
-def run_rounds(options, systems, workload):
-    """The JVMs warm up with the same workload. TLS and consumers are measured with the default setups only."""
-    setups = list(SETUPS)[:2 if "tls" in workload or workload.startswith("consume") else None]
-    kafka = systems["kafka"]
-    # JVMs that share their cores compile slowly, so they need minutes after their start.
-    for _ in range(1 if kafka.warm else kafka.fleet.brokers):
-        kafka.run_once("warm-up", workload, "kafka-default", options.kafka_warmup * kafka.fleet.brokers)
-    kafka.warm = True
-    return [{setup: systems[setup.split("-")[0]].run_once(f"round {number + 1}", workload, setup, options.seconds)
-             for setup in (setups if number % 2 == 0 else setups[::-1])} for number in range(options.rounds)]
+def measure(bench, runner):
+    wanted = {name: (WORKLOADS | WIDE)[name] for name in bench.options.workloads or WORKLOADS}
+    warm = {name: workload for name, workload in wanted.items() if workload.kind not in ("start", "crash")}
+    results = {}
+    if warm:
+        with make_fleet(bench, "millrace") as millrace, make_fleet(bench, "kafka") as kafka:
+            systems = {"millrace": System(millrace, runner), "kafka": System(kafka, runner)}
+            # The first workload would otherwise pay for most of the JVMs' compiling.
+            until = time.monotonic() + 4 * bench.options.kafka_warmup
+            while time.monotonic() < until:
+                systems["kafka"].run(WORKLOADS["produce"], "kafka-default", WIDE_RECORDS)
+            results = {name: measure_warm(bench.options, systems, name, workload) for name, workload in warm.items()}
+    return {name: results.get(name) or measure_fresh(bench, runner, name, wanted[name]) for name in wanted}
 
 
-def describe_machine():
-    congestion_control = pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip()
-    return {"cores": len(os.sched_getaffinity(0)), "kernel": platform.release(), "architecture": platform.machine(),
-            "congestion_control": congestion_control}
+def describe(bench):
+    millrace = subprocess.run([bench.program("millrace"), "--version"], stdout=subprocess.PIPE, text=True, check=True)
+    return {"date": datetime.date.today().isoformat(), "millrace": millrace.stdout.split()[-1],
+            "kafka": kafka_tools.version(), "cores": len(os.sched_getaffinity(0)), "kernel": platform.release(),
+            "brokers": bench.options.brokers, "seconds": bench.options.seconds,
+            "disk": "an emulated cloud disk" if bench.options.cloud else "the local disk"}
 
 
 def compare(options):
-    python = run.python_with_clients()
-    java = [*kafka_fleet.java(), "-XX:+UseSerialGC", "-Xmx512m", JAVA_TRAFFIC]
     began = time.monotonic()
-    bench = run.Bench(options)
-    make_certificate(lambda name: os.path.join(bench.scratch, name))
-    keystore, workloads = os.path.join(bench.scratch, "server.pem"), {}
-    run.say(f"the servers' logs are in {bench.scratch}")
-    wanted = [name for name in versus_report.WORKLOADS if name in options.workloads or not options.workloads]
-    with subprocess.Popen(java, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as producer:
-        for brokers, names in itertools.groupby(wanted, lambda name: int(name[-1])):
-            with (replicas.Fleet(bench, [], brokers, brokers, keystore) as millrace,
-                  kafka_fleet.KafkaFleet(bench, brokers, keystore) as kafka):
-                systems = {"millrace": System(millrace, python, producer), "kafka": System(kafka, python, producer)}
-                workloads |= {name: run_rounds(options, systems, name) for name in names}
-    shutil.rmtree(bench.scratch)  # after a failure the logs stay
-    return {"date": datetime.date.today().isoformat(), "kafka": kafka_fleet.version(), "machine": describe_machine(),
-            "seconds": options.seconds, "backlog_mb": options.backlog_mb, "kafka_warmup_s": options.kafka_warmup,
-            "total_s": time.monotonic() - began, "workloads": workloads}
+    kafka_tools.java()
+    with contextlib.ExitStack() as stack:
+        bench = run.Bench(options)
+        home, results = bench.scratch, describe(bench)
+        if options.cloud:
+            disk = stack.enter_context(
+                cloud_disk.mounted(os.path.join(home, "disk"), "ext4", cloud_disk.USUAL, CLOUD_MEMORY_BYTES))
+            bench.scratch = os.path.join(disk.folder, "data")
+            os.mkdir(bench.scratch)
+            stack.callback(lambda: [shutil.copy(log, home) for log in pathlib.Path(bench.scratch).glob("*.log")])
+        run.say(f"after a failure, the servers' logs are in {home}")
+        measuring.make_certificate(lambda name: os.path.join(bench.scratch, name))
+        write_payloads(os.path.join(bench.scratch, "payloads.json"), WORKLOADS["produce-lz4"].size)
+        runner = kafka_tools.start_runner()
+        stack.callback(run.stop, runner.process, signal.SIGKILL)
+        results["workloads"] = measure(bench, runner)
+    shutil.rmtree(home)
+    return results | {"total_s": time.monotonic() - began}
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("workloads", nargs="*", metavar="WORKLOAD", help=", ".join(versus_report.WORKLOADS))
+    add("workloads", nargs="*", metavar="WORKLOAD",
+        help=f"{', '.join(WORKLOADS)}; only if they are named: {', '.join(WIDE)}")
     add("--build", default=os.path.join(run.ROOT, "build", "release"), help="default: build/release")
-    add("--rounds", type=int, default=5, help="default: %(default)s")
-    add("--seconds", type=float, default=5, help="counted of each run (default: %(default)s)")
-    add("--ramp", dest="warmup", type=float, default=1, metavar="SECONDS",
-        help="not counted at the start of each run (default: %(default)s)")
-    add("--kafka-warmup", type=float, default=20, metavar="SECONDS",
-        help="for each workload and broker (default: %(default)s)")
-    add("--backlog-mb", type=int, default=200, help="the data that the consumer reads (default: %(default)s)")
-    add("--scratch", help="directory for the data (default: build/bench)")
-    add("--json", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka.json"),
-        help="default: build/bench/versus-kafka.json")
-    add("--chart", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka.svg"),
-        help="default: build/bench/versus-kafka.svg")
+    add("--cloud", action="store_true", help="1 ms a write, 3,000 IOPS and 125 MB/s; needs root, Linux 6.2 and cc")
+    add("--brokers", type=int, default=1, choices=(1, 3), help="3 need about eight cores (default: %(default)s)")
+    add("--rounds", type=int, default=3, help="default: %(default)s")
+    add("--seconds", type=float, default=3, help="of each run, roughly (default: %(default)s)")
+    add("--kafka-warmup", type=float, default=10, metavar="SECONDS",
+        help="before each workload, and four times as long at first (default: %(default)s)")
+    add("--backlog-mb", type=int, default=1000, help="the data that the consumer reads (default: %(default)s)")
+    add("--scratch", help="directory for the data, whose disk is measured (default: build/bench)")
+    add("--output", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka"), metavar="STEM",
+        help="of the files STEM.md, STEM.svg and STEM.json (default: build/bench/versus-kafka)")
     add("--redraw", metavar="RESULTS.json", help="measure nothing")
     parser.set_defaults(loops=None)
     options = parser.parse_args()
-    if unknown := set(options.workloads) - set(versus_report.WORKLOADS):
-        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join(versus_report.WORKLOADS)}")
+    if unknown := set(options.workloads) - {*WORKLOADS, *WIDE}:
+        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join([*WORKLOADS, *WIDE])}")
     if min(options.rounds, options.seconds, options.backlog_mb, options.kafka_warmup) <= 0:
         parser.error("--rounds, --seconds, --backlog-mb and --kafka-warmup must be positive")
+    if options.cloud and os.geteuid() != 0:
+        parser.error("--cloud needs root")
     return options
 
 
@@ -228,12 +170,21 @@ def write(path, text):
 
 def main():
     options = parse()
-    if not options.redraw:
+    if options.redraw:
+        results = json.loads(pathlib.Path(options.redraw).read_text(encoding="utf-8"))
+    else:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
-        write(options.json, json.dumps(compare(options), indent=1) + "\n")
-    results = json.loads(pathlib.Path(options.redraw or options.json).read_text(encoding="utf-8"))
+        try:
+            results = compare(options)
+        except (kafka_tools.BrokenRun, RuntimeError) as error:
+            sys.exit(f"the run is broken, and no results are written: {error}")
+        except subprocess.CalledProcessError as error:
+            sys.exit(f"the run is broken, and no results are written: {error.cmd[0]} has exited with "
+                     f"{error.returncode}\n{(error.stderr or b'').decode()}")
+        write(f"{options.output}.json", json.dumps(results, indent=1) + "\n")
     print(versus_report.table(results))
-    write(options.chart, versus_report.chart(results))
+    write(f"{options.output}.md", versus_report.table(results) + "\n")
+    write(f"{options.output}.svg", versus_report.chart(results))
 
 
 if __name__ == "__main__":

@@ -1,24 +1,24 @@
-"""The Markdown table and the SVG chart of the results that versus_kafka.py stores."""
+"""The Markdown tables and the SVG chart of the results that versus_kafka.py stores."""
 import html
 import statistics
 
-# The setups that sync before they acknowledge come first.
-SETUPS = {"millrace-default": "Millrace, default (fsync)", "kafka-flush": "Kafka, flush.messages=1",
-          "millrace-memory": "Millrace, durability=memory", "kafka-default": "Kafka, default (no sync)"}
-# A name ends with the number of brokers.
-WORKLOADS = {"produce-1": "one broker: produce", "produce-tls-1": "one broker: produce with TLS",
-             "consume-1": "one broker: consume", "consume-tls-1": "one broker: consume with TLS",
-             "latency-1": "one broker: end to end", "produce-3": "three replicas: produce",
-             "produce-tls-3": "three replicas: produce with TLS", "latency-3": "three replicas: end to end"}
-MEASURES = {"mb_per_s": "MB/s", "cpu_us": "CPU per record, µs", "p50_ms": "p50, ms", "p99_ms": "p99, ms",
-            "resident_mb": "memory, MB"}
-PANELS = [(f"{workload}-{brokers}", measure, f"{title}, {shape}", unit)
-          for workload, measure, title, unit in (
-              ("produce", "mb_per_s", "Produce", "MB/s, higher is better"),
-              ("produce", "cpu_us", "Server CPU time", "µs per record, lower is better"),
-              ("latency", "p99_ms", "End-to-end latency", "p99 in ms at 2,000 records/s, lower is better"),
-              ("produce", "resident_mb", "Resident memory", "MB at full speed, lower is better"))
-          for brokers, shape in ((1, "one broker"), (3, "three replicas"))]
+SETUPS = {"millrace-memory": "Millrace, durability=memory", "kafka-default": "Kafka, default (no sync)",
+          "millrace-default": "Millrace, default (fsync)", "kafka-flush": "Kafka, flush.messages=1"}
+# Each table compares one of Millrace's setups with one of Kafka's.
+PAIRS = {"Neither syncs": ("millrace-memory", "kafka-default"),
+         "Both sync before they acknowledge": ("millrace-default", "kafka-flush"),
+         "Both have their defaults, so only Millrace syncs": ("millrace-default", "kafka-default")}
+SPEEDS = {"mb_per_s": "MB/s", "mean_ms": "ms", "start_s": "s"}
+PANELS = (("produce", "mb_per_s", "Produce", "MB/s, higher is better"),
+          ("produce", "cpu_us", "Server CPU time", "µs for each record produced, lower is better"),
+          ("latency", "mean_ms", "End-to-end latency", "mean in ms, lower is better"),
+          ("produce", "resident_mb", "Memory", "resident MB under load, lower is better"),
+          ("consume", "mb_per_s", "Consume", "MB/s, higher is better"),
+          ("start", "start_s", "Start", "seconds until the first acknowledgement, lower is better"))
+# With less than this share of the machine idle, more processors would have made a run faster.
+IDLE_SHARE_MIN = 0.15
+# A tool that uses so many cores has a thread that is nearly always busy.
+TOOL_CORES_MAX = 0.9
 
 # The chart has its own background, because an image cannot know the colour of the page around it.
 STYLE = """text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-size:18px}.title,.head{font-weight:600}
@@ -41,39 +41,89 @@ def spread(values):
     return f"{statistics.median(values):.3g} [{min(values):.3g} - {max(values):.3g}]"
 
 
-def summary(results, workload, setup, measure):
-    """The median, minimum and maximum of the rounds."""
-    values = [one[setup][measure] for one in results["workloads"][workload]]
-    return statistics.median(values), min(values), max(values)
+def values_of(workload, setup, measure):
+    """One for each round; none if that was not measured."""
+    return [one[setup][measure] for one in workload["rounds"] if measure in one.get(setup, {})]
 
 
-def rounds(results):
-    count = min(len(one) for one in results["workloads"].values())
-    return f"{count} {'round' if count == 1 else 'rounds'} of {results['seconds']:.0f} s"
+def median_of(workload, setup, measure):
+    return statistics.median(values_of(workload, setup, measure) or [0])
 
 
-def cell(results, workload, setup, measure):
-    if setup not in results["workloads"][workload][0]:
-        return ""
-    median, least, most = map(number, summary(results, workload, setup, measure))
-    return median if len(results["workloads"][workload]) == 1 else f"{median} [{least} - {most}]"
+def is_limited_by_tool(workload, setup):
+    return median_of(workload, setup, "tool_cores") >= max(TOOL_CORES_MAX, median_of(workload, setup, "server_cores"))
+
+
+def lacks_processors(results, workload, setup):
+    """Whether Kafka, and not the tool, has used up the machine. Such a figure would say nothing about larger ones."""
+    return (setup.startswith("kafka") and median_of(workload, setup, "idle_cores") < IDLE_SHARE_MIN * results["cores"]
+            and median_of(workload, setup, "server_cores") > median_of(workload, setup, "tool_cores"))
+
+
+def ratio(workload, pair, measure):
+    """Millrace's median over Kafka's, and the lowest and highest ratio of any two of their rounds."""
+    ours, theirs = (values_of(workload, setup, measure) for setup in pair)
+    return (f"{statistics.median(ours) / statistics.median(theirs):.3g} "
+            f"[{min(ours) / max(theirs):.2g} - {max(ours) / min(theirs):.2g}]")
+
+
+def cells(results, workload, pair, measure, unit=""):
+    """Millrace's figure, Kafka's, and their ratio."""
+    figures = [f"{number(median_of(workload, setup, measure))} {unit}".strip()
+               + "*" * (measure == "mb_per_s" and is_limited_by_tool(workload, setup)) for setup in pair]
+    if measure in SPEEDS and lacks_processors(results, workload, pair[1]):
+        return [figures[0], "needs more cores", ""]
+    return [*figures, ratio(workload, pair, measure)]
+
+
+def markdown(heading, columns, rows):
+    lines = ["| " + " | ".join(row) + " |" for row in (columns, *rows)]
+    return [f"### {heading}", "", lines[0], "|---" * len(columns) + "|", *lines[1:], ""] if rows else []
+
+
+def pair_table(results, heading, pair):
+    rows = []
+    for workload in results["workloads"].values():
+        for measure, unit in SPEEDS.items():
+            if all(values_of(workload, setup, measure) and values_of(workload, setup, "cpu_us") for setup in pair):
+                rows.append([workload["title"], *cells(results, workload, pair, measure, unit),
+                             *cells(results, workload, pair, "cpu_us")])
+    return markdown(heading, ["workload", "Millrace", "Kafka", "ratio", "Millrace's CPU, µs a record", "Kafka's",
+                              "ratio"], rows)
+
+
+def footprint_table(results):
+    pair, rows = ("millrace-default", "kafka-default"), []
+    for name, workload in results["workloads"].items():
+        for measure, title, unit in (("start_s", "from the start to the first acknowledgement", "s"),
+                                     ("idle_mb", "memory after the start", "MB"),
+                                     ("resident_mb", f"memory: {workload['title']}", "MB"),
+                                     ("restart_s", f"restart after SIGKILL: {workload['title']}", "s")):
+            if values_of(workload, pair[0], measure) and not name.startswith("produce-"):
+                rows.append([title, *cells(results, workload, pair, measure, unit)])
+    return markdown("Memory and start, with the defaults", ["measure", "Millrace", "Kafka", "ratio"], rows)
 
 
 def conditions(results):
-    return f"Servers and clients share {results['machine']['cores']} cores. acks=all, records of 1 KiB."
+    brokers = "One broker" if results["brokers"] == 1 else f"{results['brokers']} brokers"
+    return f"{brokers} on {results['disk']}. The servers and Kafka's tools share {results['cores']} cores."
+
+
+def rounds(results):
+    count = min(len(workload["rounds"]) for workload in results["workloads"].values())
+    return f"{count} {'round' if count == 1 else 'rounds'}"
+
+
+def title_of(results):
+    return f"Millrace {results['millrace']} and Apache Kafka {results['kafka']}"
 
 
 def table(results):
-    lines = ["| workload | measure | " + " | ".join(SETUPS.values()) + " |", "|---" * (2 + len(SETUPS)) + "|"]
-    for workload, all_rounds in results["workloads"].items():
-        measured = [measure for measure in MEASURES if measure in all_rounds[0]["kafka-default"]]
-        for row, measure in enumerate(measured):
-            cells = [cell(results, workload, setup, measure) for setup in SETUPS]
-            lines.append("| " + " | ".join(["" if row else WORKLOADS[workload], MEASURES[measure], *cells]) + " |")
-    lines += ["", conditions(results),
-              f"Median [minimum - maximum] of {rounds(results)}. "
-              f"Kafka {results['kafka']} warmed up for at least {results['kafka_warmup_s']:.0f} s per workload."]
-    return "\n".join(lines)
+    lines = [line for heading, pair in PAIRS.items() for line in pair_table(results, heading, pair)]
+    return "\n".join([
+        *lines, *footprint_table(results), f"{title_of(results)}. {conditions(results)}",
+        f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's, with its range.",
+        "A star means that the tool, and not the server, limits the rate."])
 
 
 def text(x, y, words, style=None):
@@ -81,15 +131,22 @@ def text(x, y, words, style=None):
     return f'<text x="{x:.0f}" y="{y}"{attribute}>{html.escape(words)}</text>'
 
 
-def panel(results, left, top, workload, measure, title, unit):
+def panel(results, left, top, name, measure, title, unit):
     """Bars from zero on a linear scale, which ends at the panel's largest value."""
-    summaries = {setup: summary(results, workload, setup, measure) for setup in SETUPS}
-    scale = BAR_WIDTH / (max(most for _, _, most in summaries.values()) or 1)
+    workload = results["workloads"][name]
+    shown = {setup: values for setup in SETUPS if (values := values_of(workload, setup, measure))
+             and not (measure in SPEEDS and lacks_processors(results, workload, setup))}
+    scale = BAR_WIDTH / max(max(values) for values in shown.values())
     parts, zero = [text(left, top + 14, title, "head"), text(left, top + 30, unit, "note")], left + LABEL_WIDTH
-    for row, (setup, (median, least, most)) in enumerate(summaries.items()):
+    setups = list(workload["rounds"][0])
+    for row, setup in enumerate(setups):
         y = top + 40 + row * ROW_HEIGHT + row // 2 * PAIR_GAP
-        parts += [text(left, y + 12, SETUPS[setup]),
-                  f'<rect class="{setup.split("-")[0]}" x="{zero}" y="{y}" width="{max(1, median * scale):.1f}" '
+        parts.append(text(left, y + 12, SETUPS[setup]))
+        if setup not in shown:
+            parts.append(text(zero, y + 12, "needs more cores", "note"))
+            continue
+        median, least, most = (function(shown[setup]) for function in (statistics.median, min, max))
+        parts += [f'<rect class="{setup.split("-")[0]}" x="{zero}" y="{y}" width="{max(1, median * scale):.1f}" '
                   f'height="{BAR_HEIGHT}"/>',
                   f'<path d="M{zero + least * scale:.1f} {y + BAR_HEIGHT / 2}H{zero + most * scale:.1f}"/>',
                   text(zero + most * scale + 6, y + 12, number(median))]
@@ -99,15 +156,15 @@ def panel(results, left, top, workload, measure, title, unit):
 def chart(results):
     panels = [one for one in PANELS if one[0] in results["workloads"]]
     width, height = 2 * PANEL_WIDTH + MARGIN, HEADER + (len(panels) + 1) // 2 * PANEL_HEIGHT
-    title = f"Millrace and Apache Kafka {results['kafka']} on one machine"
+    title = f"{title_of(results)}, measured with Kafka's own tools"
     parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
              f'viewBox="0 0 {width} {height}" role="img">', f"<title>{html.escape(title)}</title>",
              f"<style>{STYLE}</style>", f'<rect class="page" width="{width}" height="{height}" rx="6"/>',
-             text(MARGIN, 32, title, "title"), text(MARGIN, 52, conditions(results), "note"),
-             text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. In each panel "
-                  "the upper pair syncs before it acknowledges; the lower pair does not.", "note"),
-             text(MARGIN, 84, "Three JVMs that share few cores are at a disadvantage: expect smaller differences on "
-                  "larger servers.", "note")]
+             text(MARGIN, 32, title, "title"),
+             text(MARGIN, 52, f"{conditions(results)} Records have 1 KiB and acks=all.", "note"),
+             text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. Of four bars, the upper "
+                  "pair does not sync, and the lower pair syncs before it acknowledges.", "note"),
+             text(MARGIN, 84, "Kafka is designed to rely on replication instead of syncs.", "note")]
     for index, one in enumerate(panels):
         parts += panel(results, MARGIN + index % 2 * PANEL_WIDTH, HEADER + index // 2 * PANEL_HEIGHT, *one)
     return "\n".join([*parts, "</svg>\n"])

@@ -232,8 +232,8 @@ def share_worker(name):
 class ToolRunner:
     """Kafka's command-line tools, run one after the other in one JVM (java/ToolRunner.java)."""
 
-    def __init__(self):
-        self.process = subprocess.Popen(java('tools') + ['ToolRunner'], stdin=subprocess.PIPE,
+    def __init__(self, words=None):
+        self.process = subprocess.Popen(words or java('tools') + ['ToolRunner'], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE)
 
     def run(self, tool, *words):
