@@ -61,6 +61,12 @@ static const struct rule recordings[] = {
 #define ALERT(name, expression, duration, severity, summary, remedy)                                                   \
     {name, expression, duration, severity, summary, remedy, NULL, NULL}
 #define OUTDATED_SERVERS PER_CLUSTER("count", "millrace_problem{name=\"restart_pending\"}")
+/* The servers miss a change of only their StatefulSet, which kube-state-metrics shows. */
+#define UPDATED_PODS "kube_statefulset_status_replicas_updated"
+#define SERVERS_OF_STALLED_SETS                                                                                        \
+    PER_CLUSTER("count", "label_replace(millrace_build_info, \"statefulset\", \"$1\", \"pod\", \"(.*)-[0-9]+\") "      \
+                         "and on (namespace, statefulset) (" UPDATED_PODS " < kube_statefulset_replicas "              \
+                         "unless on (namespace) changes(" UPDATED_PODS "[30m]) > 0)")
 /* Kubernetes' discovery drops the target of a pod without an address, so nothing is left to which SERVER_INFO applies.
  * The name is the chart's default. */
 #define VANISHED_CLUSTERS                                                                                              \
@@ -85,7 +91,8 @@ static const struct rule alerts[] = {
      "see why its pods are pending or missing: kubectl describe; for a cluster that you have removed, this alert ends "
      "after a day", .page = "kubernetes.md"},
     /* An update that is in progress keeps lowering the count. */
-    {"MillraceRestartPending", OUTDATED_SERVERS " >= max_over_time(" OUTDATED_SERVERS "[30m:1m])", "30m", "warning",
+    {"MillraceRestartPending",
+     OUTDATED_SERVERS " >= max_over_time(" OUTDATED_SERVERS "[30m:1m]) or " SERVERS_OF_STALLED_SETS, "30m", "warning",
      "{{ $value }} servers do not run what their deployment describes", "restart the servers in turn",
      .page = "kubernetes.md#restarting-the-servers"},
     SERVER_ALERT("MillraceRestarts", "changes(process_start_time_seconds[15m]) > 2", "0m", "warning",

@@ -185,7 +185,8 @@ static void check_waiting_nodes(const struct machine *machine, struct problems *
         const struct broker_image *node = row->address_pending ? image_broker(machine->image, row->broker_id) : NULL;
         const uint64_t silent_ns = env_now_ns(machine->env) - row->contact_ns;
 
-        if (node == NULL || !node->fenced || node->epoch != row->epoch || silent_ns >= table->session_timeout_ns) {
+        if (node == NULL || !node->fenced || node->epoch != row->epoch || row->lost_ns > 0 ||
+            silent_ns >= table->session_timeout_ns) {
             continue;
         }
         const int64_t left_ms = row->address_delay_ms - (int64_t)(silent_ns / NS_PER_MS);

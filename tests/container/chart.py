@@ -355,9 +355,9 @@ def gives_every_job_a_deadline():
         assert items["CronJob", "kafka-restart"]["spec"]["jobTemplate"]["spec"] == items["Job", "kafka-roll"]["spec"]
         return [items["Job", f"kafka-{step}"]["spec"]["activeDeadlineSeconds"] for step in STEPS]
 
-    assert deadlines({}) == [600, 11400, 2400, 780]
-    assert deadlines({"nodes": {"replicas": 700}, "hooks": {"deadlineSeconds": {"start": 60}}}) == [
-        60, 1266000, 211500, 21690]
+    assert deadlines({}) == [600, 22200, 2640, 780]
+    assert deadlines({"nodes": {"replicas": 697}, "minReadySeconds": 665, "hooks": {"deadlineSeconds": {"start": 60}}}
+                     ) == [60, 2520600, 700600, 21600]
 
 
 def checks_after_the_pull_secret_and_before_the_servers():
@@ -372,6 +372,10 @@ def checks_after_the_pull_secret_and_before_the_servers():
     assert order(private) == order({"hooks": {"preSync": False}}) == [("Sync", wave) for wave in "01222"]
     assert order({}) == order(private | {"hooks": {"preSync": True}}) == [
         ("PreSync", "-1"), ("PreSync", "0"), *[("Sync", "0")] * 3]
+    options = "argocd.argoproj.io/sync-options"
+    external = {"type": "NodePort", "allowAnonymous": True, "annotations": {options: "Delete=false"}}
+    service = render(private | {"external": external})["Service", "kafka-external-100"]
+    assert service["metadata"]["annotations"][options] == "Delete=false,PruneLast=true"
 
 
 def names_the_revision_that_each_pod_should_have():

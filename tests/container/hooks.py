@@ -24,7 +24,7 @@ def start_cluster():
 
 
 def hook(step, ids, pod="node", check=True):
-    variables = {"POD_DOMAIN": "pods", "NODE_IDS": " ".join(map(str, ids)),
+    variables = {"POD_DOMAIN": "pods", "DEADLINE": "3600", "NODE_IDS": " ".join(map(str, ids)),
                  "NODE_PODS": " ".join(f"{number}={pod}-{number}" for number in ids)}
     script = read(f"{CHART}/files/kubernetes.sh") + read(f"{CHART}/files/scale.sh")
     return run("sh", "-euc", script, "sh", step, env=host.environment | variables, check=check)

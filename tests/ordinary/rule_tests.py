@@ -144,8 +144,12 @@ def outdated_servers_raise_an_alert_unless_an_update_goes_on():
             Server(scenario, f'{name}-{number}', name).exports(
                 'millrace_problem', lambda minute, end=end: 1 if minute < end else None, name='restart_pending',
                 severity='notice')
+    Server(scenario, 'edited-0', 'edited', labels={'namespace': 'shop', 'pod': 'edited-node-0'})
+    for metric, count in (('replicas', 3), ('status_replicas_updated', 0)):
+        scenario.add(selector(f'kube_statefulset_{metric}', {'namespace': 'shop', 'statefulset': 'edited-node'}),
+                     [count] * 71)
     scenario.firing(29, ever=True)
-    scenario.firing(70, ('RestartPending', 'skipped'), ever=True)
+    scenario.firing(70, ('RestartPending', 'skipped'), ('RestartPending', 'edited'), ever=True)
     scenario.run()
 
 

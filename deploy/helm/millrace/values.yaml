@@ -100,8 +100,8 @@ nodes:
 
 # The Jobs that check a change, drain nodes and replace pods in an upgrade or rollback.
 hooks:
-  # Seconds after which each Job fails. By default 600, and more for each server: start nothing, drain 1800, roll 300,
-  # remove 30. For example {roll: 7200}.
+  # Seconds after which each Job fails. By default 600, and more for each server: start nothing, drain 3600, remove 30,
+  # and roll 300 with minReadySeconds and the wait for DNS. For example {roll: 7200}.
   deadlineSeconds: {}
   # Whether Argo CD runs the checks before all other objects of its application. By default it does, unless
   # image.pullSecrets is set: the checks then follow sync wave 0, which may create that Secret, and the servers are in

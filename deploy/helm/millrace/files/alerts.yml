@@ -26,7 +26,7 @@ groups:
           description: 'see why its pods are pending or missing: kubectl describe; for a cluster that you have removed, this alert ends after a day'
           runbook: 'kubernetes.md'
       - alert: MillraceRestartPending
-        expr: 'count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) >= max_over_time(count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[30m:1m])'
+        expr: 'count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info) >= max_over_time(count by (millrace_cluster, millrace_cluster_id) ((millrace_problem{name="restart_pending"}) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)[30m:1m]) or count by (millrace_cluster, millrace_cluster_id) ((label_replace(millrace_build_info, "statefulset", "$1", "pod", "(.*)-[0-9]+") and on (namespace, statefulset) (kube_statefulset_status_replicas_updated < kube_statefulset_replicas unless on (namespace) changes(kube_statefulset_status_replicas_updated[30m]) > 0)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)'
         for: 30m
         labels:
           severity: warning

@@ -3,6 +3,10 @@
 
 ACCOUNT=${ACCOUNT:-/var/run/secrets/kubernetes.io/serviceaccount}
 
+# At the Job's deadline, Kubernetes deletes its pod with the log. So a hook ends a little earlier, with the reason.
+END=$(($(date +%s) + DEADLINE * 9 / 10))
+seconds_left() { echo $((END > $(date +%s) ? END - $(date +%s) : 0)); }
+
 # retry TIMES COMMAND...: a server may be restarting.
 retry() {
     left=$1

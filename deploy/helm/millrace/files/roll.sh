@@ -93,8 +93,6 @@ replace_one() {
         { [ $((2 * $(count controller '[a-z]+' settled))) -gt "$(count controller '[a-z]+' '[a-z]+')" ] && evict node; }
 }
 
-# At the Job's deadline, Kubernetes deletes this pod with its log. So the hook ends a little earlier, with the reason.
-end=$(($(date +%s) + DEADLINE * 9 / 10))
 reported='' working=''
 while :; do
     # This also ends a Job that was left over when its account was deleted with the release.
@@ -107,7 +105,7 @@ while :; do
         echo "waiting: ${waits#; }"
         reported=$waits
     fi
-    if [ "$(date +%s)" -ge "$end" ]; then
+    if [ "$(seconds_left)" = 0 ]; then
         echo "giving up (hooks.deadlineSeconds.roll is $DEADLINE): ${waits#; }" >&2
         exit 1
     fi

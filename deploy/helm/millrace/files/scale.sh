@@ -26,6 +26,14 @@ give_up() {
     exit 1
 }
 
+# At the deadline the drain goes on, so that the next attempt can finish it.
+await_drain() {
+    timeout $(($(seconds_left) + 1)) millrace node drain "$1" && return
+    [ $? = 124 ] || return 1
+    echo "node $1 is still being drained: repeat the upgrade, or raise hooks.deadlineSeconds.drain" >&2
+    exit 1
+}
+
 nodes=$(retry 3 millrace node ls --timeout 10)
 details=$(retry 3 millrace node ls --timeout 10 -o json)
 details=$(echo "$details" | tr -d ' \n')
@@ -65,7 +73,7 @@ if [ "$1" = drain ]; then
         fi
     done
     for id in $leaving; do
-        retry 3 millrace node drain "$id" || give_up "cannot drain node $id: see the messages above"
+        retry 3 await_drain "$id" || give_up "cannot drain node $id: see the messages above"
     done
 else
     for id in $leaving; do

@@ -6,13 +6,14 @@ Argo CD starts PostSync hooks only once all pods are healthy. So roll, which rep
 {{- $name := include "millrace.name" . }}
 {{- $inWaves := include "millrace.inWaves" . }}
 {{- $before := dict "helm" "pre-upgrade,pre-rollback" "argo" (ternary "PreSync" "Sync" (empty $inWaves)) "account" "drain" }}
+{{- $replacement := add 300 .Values.minReadySeconds (include "millrace.addressDelay" .) }}
 {{- $steps := dict
     "start" (merge (dict "weight" -1 "wave" 0 "perServer" 0 "scripts" (list "started")) $before)
-    "drain" (merge (dict "weight" 0 "wave" 1 "perServer" 1800 "scripts" (list "kubernetes" "check" "scale")) $before)
+    "drain" (merge (dict "weight" 0 "wave" 1 "perServer" 3600 "scripts" (list "kubernetes" "check" "scale")) $before)
     "remove" (dict "helm" "post-upgrade,post-rollback" "argo" "PostSync" "account" "roll"
         "weight" 0 "wave" 0 "perServer" 30 "scripts" (list "kubernetes" "check" "scale"))
     "roll" (dict "helm" "post-install,post-upgrade,post-rollback" "argo" "Sync" "account" "roll"
-        "weight" 0 "wave" 2 "perServer" 300 "scripts" (list "kubernetes" "roll")) }}
+        "weight" 0 "wave" 2 "perServer" $replacement "scripts" (list "kubernetes" "roll")) }}
 {{- $role := deepCopy (.Values.hooks | default dict) }}
 {{- range $key, $value := pick .Values.controllers "nodeSelector" "tolerations" "resources" }}
 {{- $_ := set $role $key (get $role $key | default $value) }}
@@ -51,6 +52,8 @@ spec:
   suspend: true
   schedule: "@yearly"
   jobTemplate:
+    metadata:
+      labels: {{ include "millrace.labels" . }}
     spec:
       {{- include "millrace.job" $steps.roll | nindent 6 }}
 

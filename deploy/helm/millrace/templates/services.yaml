@@ -44,6 +44,11 @@ spec:
 
 {{- $external := .Values.external }}
 {{- if $external.type }}
+{{- $annotations := merge (include "millrace.afterChecks" . | fromJson) $external.annotations }}
+{{- $options := "argocd.argoproj.io/sync-options" }}
+{{- if and (include "millrace.inWaves" .) (get $external.annotations $options) }}
+{{- $_ := set $annotations $options (print (get $external.annotations $options) "," (get $annotations $options)) }}
+{{- end }}
 {{- range $set := include "millrace.nodeSets" . | fromYamlArray }}
 {{- range $index := until (int $set.replicas) }}
 {{- $id := add $set.firstId $index }}
@@ -53,7 +58,7 @@ kind: Service
 metadata:
   name: {{ include "millrace.name" $ }}-external-{{ $id }}
   labels: {{ include "millrace.labels" $ }}
-  annotations: {{ merge (include "millrace.afterChecks" $ | fromJson) $external.annotations | toJson | replace "{id}" (toString $id) }}
+  annotations: {{ toJson $annotations | replace "{id}" (toString $id) }}
 spec:
   type: {{ $external.type }}
   {{- with $external.loadBalancerSourceRanges }}
