@@ -7,6 +7,7 @@
 #include "wire/describe_quorum.h"
 
 struct problem_list;
+struct releases_seen;
 
 /* The quorum in a response; NULL if that is NULL or has none. */
 const struct describe_quorum_response_topics_partitions *quorum_of(const struct describe_quorum_response *response);
@@ -16,7 +17,9 @@ bool quorum_hears(const struct describe_quorum_response_topics_partitions *quoru
  * controller, or a server on the way is of release 0.6.0. */
 const struct describe_quorum_response_reports *quorum_report_of(const struct describe_quorum_response *response,
                                                                 int32_t id);
-void quorum_report_list(const struct describe_quorum_response_reports *report, struct problem_list *list);
+/* Adds a voter's problems to `list`, and its release to `releases`, which must have the nodes' already. */
+void quorum_report_list(const struct describe_quorum_response_reports *report, struct problem_list *list,
+                        struct releases_seen *releases);
 
 /* Waits until the controller, which observes the quorum, has caught up and votes. */
 bool voters_add(struct server *server, int32_t id);

@@ -418,7 +418,7 @@ static void look_at_reports(const struct describe_quorum_response *response, str
         const struct describe_quorum_response_reports *report = quorum_report_of(response, id);
 
         if (is_unreached(health, id) && report != NULL) {
-            quorum_report_list(report, &health->problems);
+            quorum_report_list(report, &health->problems, &health->releases);
         } else if (is_unreached(health, id) && quorum_hears(quorum, id)) {
             health->unreported++;
         }

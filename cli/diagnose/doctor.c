@@ -260,7 +260,9 @@ static void check_members_together(struct doctor *doctor)
         const struct member *member = &doctor->inventory.members[i];
 
         findings->subject = member->name;
-        if (member->fenced && !findings_have_problem(findings, PROBLEM_NODE_AWAITS_ADDRESS, member->id)) {
+        if (member->fenced && findings_have_problem(findings, PROBLEM_NODE_AWAITS_ADDRESS, member->id)) {
+            findings_excuse_address(findings, member->server->name, "wait until DNS gives this node's new address");
+        } else if (member->fenced) {
             findings_add_problem(findings, PROBLEM_NODE_FENCED, "fenced",
                                  "it is fenced: the controllers receive no heartbeats from it");
         }
@@ -417,7 +419,7 @@ static void add_relayed_problems(struct doctor *doctor, const struct describe_qu
 
         if (!controller_has_responded(doctor, report->controller_id)) {
             findings->subject = arena_format(&findings->arena, "controller %d", report->controller_id).data;
-            quorum_report_list(report, &list);
+            quorum_report_list(report, &list, &doctor->releases);
             findings_add_list(findings, "server_problem", &list);
         }
     }

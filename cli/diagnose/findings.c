@@ -137,6 +137,20 @@ bool findings_have_problem(const struct findings *findings, enum problem_id id, 
     return each != NULL;
 }
 
+void findings_excuse_address(struct findings *findings, const char *address, const char *advice)
+{
+    const struct string prefix = arena_format(&findings->arena, "%s: ", address);
+
+    for (struct finding *each = findings->first; each != NULL; each = each->next) {
+        if (each->severity == SEVERITY_ERROR && string_starts_with(each->message, prefix)) {
+            each->severity = SEVERITY_WARNING;
+            each->advice = advice;
+            findings->counts[SEVERITY_ERROR]--;
+            findings->counts[SEVERITY_WARNING]++;
+        }
+    }
+}
+
 bool finding_is_required_check(const struct finding *finding)
 {
     /* The checklist does not ask for a complete scrub, which can take days. */

@@ -45,6 +45,8 @@ void findings_add_problem(struct findings *findings, enum problem_id id, const c
 void findings_add_list(struct findings *findings, const char *check, const struct problem_list *list);
 /* Whether a list has added this problem about this server. */
 bool findings_have_problem(const struct findings *findings, enum problem_id id, int32_t server_id);
+/* Turns the errors of connecting to this address into warnings, with other advice, which is a literal. */
+void findings_excuse_address(struct findings *findings, const char *address, const char *advice);
 /* Whether the finding is of a check that could not be made, and that production requires. */
 bool finding_is_required_check(const struct finding *finding);
 /* Whether somebody has to act on the finding. */

@@ -22,8 +22,8 @@ static const struct reviewed_version *report_subject(const struct reviewed_versi
                      worst->version, STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));
     } else if (worst->ambiguous_message.data != NULL) {
         findings_add(findings, SEVERITY_WARNING, "schema_positions",
-                     "before you register its next version, declare the nested messages before the maps in the .proto "
-                     "file; see registry-reference.md",
+                     "with the .proto file's next change, which ends this warning, declare the nested messages before "
+                     "the maps; see registry-reference.md",
                      "the subject %.*s keeps its ids, but %.*s follows a map, so generated classes will not find the "
                      "file's next version, and producers that import it may be denied",
                      STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));

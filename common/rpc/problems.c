@@ -156,7 +156,7 @@ void problems_add_restart(struct problems *problems, const struct config *config
     if (path != NULL && disk_file_size(disk, path, &size) == STATUS_OK) {
         problems_add(problems, PROBLEM_RESTART_PENDING,
                      "the server does not run what its deployment describes: unless an update is in progress, restart "
-                     "the servers in turn (Updating, in kubernetes.md)");
+                     "the servers in turn (Restarting the servers, in kubernetes.md)");
     }
 }
 

@@ -1,6 +1,7 @@
 /* See voter_problems.h. */
 #include "controller/api/voter_problems.h"
 
+#include "common/base/version.h"
 #include "common/rpc/cluster_rules.h"
 #include "common/rpc/server/audit/audit.h"
 #include "controller/api/api.h"
@@ -19,12 +20,15 @@ struct voter_collection {
     } questions[QUORUM_MEMBERS_MAX];
 };
 
-static void add_voter_report(struct rpc_request *request, int32_t id, const struct describe_cluster_response *found)
+static void add_voter_report(struct rpc_request *request, int32_t id, struct string version,
+                             const struct describe_cluster_response *found)
 {
     struct describe_quorum_response *response = request->response;
     struct describe_quorum_response_reports *report = &response->reports[response->reports_count++];
 
-    *report = (struct describe_quorum_response_reports){.controller_id = id, .problems_count = found->problems_count};
+    *report = (struct describe_quorum_response_reports){.controller_id = id,
+                                                        .problems_count = found->problems_count,
+                                                        .version = arena_copy_string(&request->arena, version)};
     report->problems = arena_need(&request->arena, (size_t)found->problems_count + 1, sizeof(*report->problems));
     for (int32_t i = 0; i < found->problems_count; i++) {
         report->problems[i] = (struct describe_quorum_response_reports_problems){
@@ -47,7 +51,8 @@ static void voter_answered(struct peer_question *question, const struct describe
     const struct voter_question *asked = CONTAINER_OF(question, struct voter_question, question);
 
     if (response != NULL) {
-        add_voter_report(asked->collection->request, asked->id, response);
+        add_voter_report(asked->collection->request, asked->id,
+                         response->self_count > 0 ? response->self->version : STRING(""), response);
     }
     collection_release(asked->collection);
 }
@@ -67,7 +72,7 @@ void voter_problems_collect(struct rpc_request *request, void (*done)(struct rpc
     describe_cluster_response_init(&own);
     api_find_problems(machine, &problems);
     rpc_audit_find_problems(request, &problems);
-    add_voter_report(request, status.id, &own);
+    add_voter_report(request, status.id, STRING(MILLRACE_VERSION), &own);
     for (int i = 0; i < status.voter_count; i++) {
         const struct voter_progress voter = api_voter_progress(machine, &status.voters[i]);
         struct voter_question *asked = &collection->questions[i];

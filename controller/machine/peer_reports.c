@@ -47,8 +47,8 @@ static void peer_link_called(struct rpc_call *call)
 
 static void peer_link_call(void *context)
 {
-    static const struct describe_cluster_request request = {.endpoint_type = PEER_REPORT_ENDPOINT_CONTROLLERS,
-                                                            .include_problems = true};
+    static const struct describe_cluster_request request = {
+        .endpoint_type = PEER_REPORT_ENDPOINT_CONTROLLERS, .include_problems = true, .include_self = true};
     struct peer_report_link *link = context;
 
     if (link->calling || list_empty(&link->waiting)) {

@@ -1,8 +1,9 @@
 """Rolling upgrades under load, back, and forward again: no record is lost, and whatever the earlier release cannot
-read waits for `millrace upgrade`. One starts from the previous release, and one from release 2. Both are built from
-the repository's history, unless MILLRACE_PREVIOUS and MILLRACE_RELEASE_2 name their `millrace`.
+read waits for `millrace upgrade`. They start from the previous release, from 0.6.0 and from release 2. These are built
+from the repository's history, unless MILLRACE_PREVIOUS, MILLRACE_RELEASE_6 and MILLRACE_RELEASE_2 name their
+`millrace`.
 
-If MILLRACE_RELEASE_3 names the `millrace` of release 3, seeks beside its nodes are tested too. Building a third
+If MILLRACE_RELEASE_3 names the `millrace` of release 3, seeks beside its nodes are tested too. Building another
 release would take too long for every run."""
 import fcntl
 import glob
@@ -20,7 +21,9 @@ from cluster import MILLRACE, UP_SECONDS, wait_until
 from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
-PREVIOUS_RELEASE = 'fbd4d09c'  # 0.6.0
+PREVIOUS_RELEASE = 'dbe34466'  # 0.7.0
+RELEASE_6 = 'fbd4d09c'
+QUICK_BUILD = ('-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
 RELEASE_2 = '5edbf29'
 BUILD_SECONDS = 3000
 AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n'
@@ -64,7 +67,7 @@ def build_release_alone(commit, cmake_options):
 
 
 def previous_release():
-    return build_release(PREVIOUS_RELEASE, '-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
+    return build_release(PREVIOUS_RELEASE, *QUICK_BUILD)
 
 
 class LoadedCluster:
@@ -143,17 +146,18 @@ class LoadedCluster:
 
 
 class FromPrevious(LoadedCluster):
-    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
-    FEATURES = ('millrace.store.version',)
-    NEW = (('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored'),)
+    STEPS = ('start', 'there_and_back', 'mixed_releases', 'nothing_is_lost')
     previous = None
+
+    def find_release(self):
+        return os.environ.get('MILLRACE_PREVIOUS') or previous_release()
 
     def roll(self, program):
         for number in (101, 102, 103, 1, 2, 3):
             self.restart('controller' if number > 100 else 'node', number, program)
 
     def start(self):
-        self.previous = os.environ.get('MILLRACE_PREVIOUS') or previous_release()
+        self.previous = self.find_release()
         self.up(self.previous, '--secure', '--tiered')
         self.run('topic', 'create', 'saved', '-p', '1', '-c', 'remote.backup.enable=true', program=self.previous)
         self.run('produce', 'saved', input='backed up\n', program=self.previous)
@@ -170,11 +174,41 @@ class FromPrevious(LoadedCluster):
                self.run('consume', 'between', '--exit', program=self.previous).strip())
 
     def mixed_releases(self):
+        """A forgotten controller is noticed even by a command that knows only the nodes."""
+        def notices():
+            login = os.path.join(self.home, 'nodes-only.conf')
+            with open(os.path.join(self.home, '.local', 'profile'), encoding='utf-8') as file:
+                profile = file.read()
+            with open(os.open(login, os.O_WRONLY | os.O_CREAT, 0o600), 'w', encoding='utf-8') as file:
+                file.write(re.sub(r'(?m)^(?!security\.|ssl\.|sasl\.).*\n', '', profile))
+            nodes = re.search(r'(?m)^bootstrap=(.*)', profile)[1]
+            return command([MILLRACE, 'status', '--wait', '--bootstrap', nodes, '-X', f'@{login}'], HANG_SECONDS)
+
+        for number in (1, 2, 3, 101, 102):
+            self.restart('controller' if number > 100 else 'node', number)
+        expect_in('status', 'the servers run different releases', notices())
+        self.restart('controller', 103)
+        expect('a notice after the upgrade', False, 'different releases' in notices())
+        self.run('upgrade')
+        self.run('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored')
+        expect('the restored record', 'backed up', self.run('consume', 'restored', '--exit').strip())
+
+
+class FromRelease6(FromPrevious):
+    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
+    FEATURES = ('millrace.store.version',)
+    NEW = (('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored'),)
+
+    def find_release(self):
+        return os.environ.get('MILLRACE_RELEASE_6') or build_release(RELEASE_6, *QUICK_BUILD)
+
+    def mixed_releases(self):
         for role, number in (('node', 2), ('node', 3), ('controller', 101), ('controller', 102), ('controller', 103)):
             self.restart(role, number)
         rows = json.loads(self.run('upgrade', '--dry-run', '-o', 'json'))['features']
         expect('the features that are held back', {name: ['node 1'] for name in self.FEATURES},
                {row['name']: row['held_back_by'] for row in rows if row['held_back_by']})
+        expect_in('millrace upgrade', 'the upgrade is incomplete', self.refusal('upgrade'))
         self.restart('node', 1)
 
     def new_records_wait(self):
@@ -308,7 +342,8 @@ def run(suite):
     if os.environ.get('MILLRACE_RELEASE_3'):
         suite.test('seeks wait for the nodes of release 3',
                    lambda: seeks_wait_for_the_nodes_of_release_3(os.environ['MILLRACE_RELEASE_3']))
-    for title, kind in (('from the previous release', FromPrevious), ('from release 2', FromRelease2)):
+    for title, kind in (('from the previous release', FromPrevious), ('from 0.6.0', FromRelease6),
+                        ('from release 2', FromRelease2)):
         upgrade = kind()
         try:
             for step in kind.STEPS:

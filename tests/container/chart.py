@@ -355,7 +355,7 @@ def gives_every_job_a_deadline():
         assert items["CronJob", "kafka-restart"]["spec"]["jobTemplate"]["spec"] == items["Job", "kafka-roll"]["spec"]
         return [items["Job", f"kafka-{step}"]["spec"]["activeDeadlineSeconds"] for step in STEPS]
 
-    assert deadlines({}) == [600, 22200, 2640, 780]
+    assert deadlines({"minReadySeconds": 5}) == [600, 22200, 2640, 780]
     assert deadlines({"nodes": {"replicas": 697}, "minReadySeconds": 665, "hooks": {"deadlineSeconds": {"start": 60}}}
                      ) == [60, 2520600, 700600, 21600]
 

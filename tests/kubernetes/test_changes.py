@@ -43,8 +43,8 @@ def test_outdated_pods_are_reported_until_the_command_has_restarted_them(release
 
 def test_an_image_that_cannot_start_fails_at_the_deadline_and_is_reverted(release):
     good, before, begin = release.values, release.uids(), time.monotonic()
-    failure = release.upgrade({"image": {"tag": "absent"}, "hooks": {"deadlineSeconds": {"start": DEADLINE_SECONDS}}},
-                              check=False)
+    failure = release.upgrade({"image": {"tag": "absent", "pullPolicy": "Never"},
+                               "hooks": {"deadlineSeconds": {"start": DEADLINE_SECONDS}}}, check=False)
     assert failure.returncode != 0 and "orders-start" in failure.output, failure.output
     assert time.monotonic() - begin >= DEADLINE_SECONDS
     assert "DeadlineExceeded" in release.kubectl("get", "job", "orders-start", "-o", "yaml").stdout

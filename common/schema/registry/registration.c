@@ -63,7 +63,7 @@ static void registration_explain_positions(struct pass *pass, const struct candi
         pass->arena,
         "%.*s Version %d (id %d) differs only in that its nested messages have other positions: a map is declared "
         "before them, and clients disagree on whether maps count. Declare the nested messages before the maps in the "
-        ".proto file and generate the class again, or let the producer register a version of its own%s.",
+        ".proto file's next version, or let the producer register a version of its own%s.",
         STRING_ARGS(pass->message), displaced->version, displaced->entry->definition.id,
         candidate->normalize ? "" : ", or set normalize.schemas=true in Java");
 }

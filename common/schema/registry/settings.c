@@ -256,11 +256,19 @@ static void settings_put(struct pass *pass, enum schema_record_kind kind, const 
     if (pass->subject.data != NULL) {
         json_member_string(&json, "subject", pass->subject);
     }
-    config_write(pass, &json, name, change,
-                 kind == SCHEMA_RECORD_CONFIG ? settings_stored(pass, kind, pass->subject) : NULL);
+    const struct json_value *stored = settings_stored(pass, kind, pass->subject);
+    const struct schema_record_key key = {kind, pass->subject, 0};
+    const size_t empty_size = value.size;
+
+    config_write(pass, &json, name, change, kind == SCHEMA_RECORD_CONFIG ? stored : NULL);
+    /* A subject without settings has no config, so that tools can tell that it inherits its level. */
+    const bool inherits = value.size == empty_size && pass->subject.data != NULL;
+
     json_end_object(&json);
-    if (settings_stored(pass, kind, pass->subject) != NULL || records_have_room(pass)) {
-        records_put(pass, (struct schema_record_key){kind, pass->subject, 0}, buffer_bytes(&value));
+    if (inherits && stored != NULL) {
+        records_remove(pass, key);
+    } else if (!inherits && (stored != NULL || records_have_room(pass))) {
+        records_put(pass, key, buffer_bytes(&value));
     }
     buffer_deinit(&value);
 }

@@ -320,6 +320,8 @@ static void null_removes_a_setting_and_leaves_the_others(void **state)
     assert_string_equal(get(registry, "/config/s"), "{\"compatibilityLevel\":\"BACKWARD\",\"normalize\":true}");
     request(registry, "PUT", "/config", "{\"compatibility\":\"FULL\",\"compatibilityLevel\":null}");
     assert_mentions(get(registry, "/config/s"), "FULL");
+    request(registry, "PUT", "/config/s", "{\"normalize\":null}");
+    assert_int_equal(schema_member_int32(request(registry, "GET", "/config/s", ""), "error_code"), REGISTRY_NO_LEVEL);
 }
 
 static void what_the_registry_would_not_do_is_refused(void **state)
