@@ -13,6 +13,7 @@
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/offset_list.h"
 #include "storage-node/log/earlier_producers.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "storage-node/log/segment/batch_cursor.h"
 
@@ -298,6 +299,18 @@ static enum status log_load_snapshot(struct partition_log *log, int64_t snapshot
     return status;
 }
 
+/* If the last batches are destroyed, a replay ends with sequences that their producers may have passed. A repair
+ * replays again. But if retention deletes the damage first, those sequences would stay, and refuse the producers for
+ * ever. A transactional producer recovers by itself, with a new epoch. */
+static void log_doubt_sequences(struct partition_log *log)
+{
+    struct log_damage damage;
+
+    if (partition_log_damage(log, &damage) && damage.to >= log->log_end && damage.kind != DAMAGE_UNREADABLE) {
+        producer_state_forget_idempotent(&log->producers);
+    }
+}
+
 enum status log_load_producers_from(struct partition_log *log, const struct log_journal_entry *entry,
                                     int64_t snapshot_max, struct offset_list *snapshots)
 {
@@ -327,6 +340,7 @@ enum status log_load_producers_from(struct partition_log *log, const struct log_
     log_transactions_cut(log, from);
     status = log_scan_producers(log, from, (struct space){headers, sizeof(headers)});
     producer_state_commit(&log->producers);
+    log_doubt_sequences(log);
     return status;
 }
 

@@ -462,6 +462,20 @@ static bool producer_forget_copied(struct producer *producer, int64_t copied_end
     return producer->batch_count > 0 || producer->txn_first_offset != OFFSET_NONE || producer->coordinator_epoch >= 0;
 }
 
+void producer_state_forget_idempotent(struct producer_state *state)
+{
+    struct producer *producer;
+    size_t at = 0;
+
+    ASSERT(state->undo_count == 0);
+    while ((producer = map_next(&state->producers, &at)) != NULL) {
+        if (producer->txn_first_offset == OFFSET_NONE && producer->coordinator_epoch < 0) {
+            producer_remove(state, producer);
+            at--; /* removal moves later entries back over the hole */
+        }
+    }
+}
+
 void producer_state_forget_copied(struct producer_state *state, int64_t copied_end, int64_t ids_end)
 {
     struct producer *producer;

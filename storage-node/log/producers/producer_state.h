@@ -127,6 +127,8 @@ void producer_state_rollback(struct producer_state *state);
 /* Forgets producers without a transaction that appended nothing for `expiry_ms`. Looks at PRODUCERS_PER_STEP of them at
  * most, the next call at those behind them, and returns at how many. */
 size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int64_t expiry_ms);
+/* Forgets every producer that has never had a transaction here, so that its next batch may have any sequence. */
+void producer_state_forget_idempotent(struct producer_state *state);
 /* See partition_log_forget_copied in log/markers.h. */
 void producer_state_forget_copied(struct producer_state *state, int64_t copied_end, int64_t ids_end);
 /* Whether the producer has a transaction open in this epoch. */

@@ -656,6 +656,29 @@ static void a_scrub_checks_an_index_without_a_checksum_against_the_markers(void 
     assert_false(partition_log_needs_reindex(world->log));
 }
 
+static void a_producer_goes_on_after_its_last_batch_is_destroyed(void **state)
+{
+    struct world *world = *state;
+    struct batch_recipe made;
+
+    begin(world);
+    for (int32_t sequence = 0; sequence < 2; sequence++) {
+        made = recipe_of_producer(7, 0, sequence, 1);
+        made.value_size = 100;
+        assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
+        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    }
+    stop(world, STOP_NONE);
+    flip(world, 1, 48);
+    scrub(world, 1 << 20);
+    stop(world, STOP_POWER);
+    start_as_leader(world, STOP_POWER);
+    assert_true(partition_log_damage(world->log, NULL));
+    made = recipe_of_producer(7, 0, 2, 1);
+    assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+}
+
 static void a_copy_whose_index_is_older_than_its_last_abort_is_reindexed(void **state)
 {
     struct world *world = *state;
@@ -793,6 +816,7 @@ int main(void)
         TEST(an_outdated_checksum_after_a_crash_raises_no_alarm),
         TEST(a_damaged_transaction_index_is_rebuilt),
         TEST(a_scrub_checks_an_index_without_a_checksum_against_the_markers),
+        TEST(a_producer_goes_on_after_its_last_batch_is_destroyed),
         TEST(a_copy_whose_index_is_older_than_its_last_abort_is_reindexed),
         TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
         TEST(a_segment_that_is_put_back_gets_its_transaction_index_again),
