@@ -102,6 +102,18 @@ bool partition_log_truncation_meets_damage(const struct partition_log *log, int6
     return offset > log->log_start && range != NULL && range->from < offset;
 }
 
+bool log_damage_ends_at(const struct partition_log *log, int64_t offset)
+{
+    const struct damaged_range *range = offset > 0 ? log_damage_from(log, offset - 1) : NULL;
+
+    return range != NULL && range->from < offset;
+}
+
+bool partition_log_guesses_epoch_start(const struct partition_log *log, int64_t offset)
+{
+    return log->integrity.guessed_epoch && offset > log->log_start && log_damage_ends_at(log, offset);
+}
+
 bool partition_log_doubts_producers(const struct partition_log *log)
 {
     return log->integrity.opened_damaged && partition_log_damage(log, NULL);

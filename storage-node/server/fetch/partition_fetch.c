@@ -164,6 +164,13 @@ static enum read_status read_check_divergence(const struct partition_fetch *read
         result->error = (int16_t)(status == STATUS_PENDING ? ERROR_NONE : shard_error_of(status));
         return status == STATUS_PENDING ? READ_PENDING : READ_REJECTED;
     }
+    /* The follower's last records may or may not be the damaged ones. It could spread wrong records if it went on, and
+     * lose the only intact ones if it truncated, so it waits for a repair or for another leader. */
+    if (read->isolation == READ_REPLICA && end.offset <= position->offset &&
+        partition_log_guesses_epoch_start(read->partition->log, end.offset)) {
+        result->error = ERROR_KAFKA_STORAGE_ERROR;
+        return READ_REJECTED;
+    }
     if (end.epoch < 0 || (end.epoch == position->last_fetched_epoch && end.offset >= position->offset &&
                           !read_tail_is_unverifiable(read))) {
         return READ_OK;

@@ -366,6 +366,27 @@ static void the_batches_overrule_the_epoch_file_after_a_power_failure(void **sta
     assert_false(partition_log_damage(world->log, NULL));
 }
 
+static void an_epoch_that_only_a_batch_after_damage_tells_has_a_guessed_start(void **state)
+{
+    static const char *const FILES[] = {"0\n1\n5 0\n", "0\n2\n5 0\n6 6\n"};
+    struct world *world = *state;
+
+    for (size_t known = 0; known < ARRAY_COUNT(FILES); known++) {
+        begin(world);
+        world_fill(world, 6, 100);
+        world->leader_epoch++;
+        world_fill(world, 9, 100);
+        stop(world, STOP_POWER);
+        flip(world, 6, 48);
+        assert_int_equal(disk_replace_file(&world->memory.disk, world_path(EPOCH_FILE_NAME),
+                                           bytes_of(FILES[known], strlen(FILES[known]))),
+                         STATUS_OK);
+        start_as_leader(world, STOP_POWER);
+        assert_int_equal(partition_log_guesses_epoch_start(world->log, 7), !known);
+        assert_false(partition_log_guesses_epoch_start(world->log, 6));
+    }
+}
+
 static void a_flipped_offset_does_not_move_a_truncation(void **state)
 {
     struct world *world = *state;
@@ -800,6 +821,7 @@ int main(void)
         TEST(retention_does_not_date_lost_records_by_the_earlier_ones),
         TEST(an_epoch_that_begins_inside_a_batch_is_no_damage),
         TEST(the_batches_overrule_the_epoch_file_after_a_power_failure),
+        TEST(an_epoch_that_only_a_batch_after_damage_tells_has_a_guessed_start),
         TEST(a_flipped_offset_does_not_move_a_truncation),
         TEST(zeros_that_end_inside_a_base_offset_damage_that_batch_too),
         TEST(a_truncation_keeps_the_intact_records_of_a_damaged_segment),
