@@ -8,6 +8,7 @@
 #include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/world/process.h"
 #include "wire/end_txn.h"
 #include "wire/fetch.h"
 #include "wire/init_producer_id.h"
@@ -81,6 +82,16 @@ static void send_record(struct tenant *tenant, const struct batch_options *optio
     batch_builder_deinit(&builder);
 }
 
+/* After a pause a node refuses whole requests, whatever their topics, which tells a client nothing about them. */
+static bool is_refused_after_pause(const struct tenant *tenant, const struct produce_response *response)
+{
+    const struct produce_response_responses_partition_responses *row = &response->responses[0].partition_responses[0];
+    const uint64_t resumed_ns = cluster_node(tenant->caller.options.scene->cluster, tenant->server)->resumed_ns;
+
+    return row->error_code == ERROR_NOT_LEADER_OR_FOLLOWER && row->current_leader.leader_id < 0 && resumed_ns > 0 &&
+           sim_now_ns(tenant->caller.agent.world) < resumed_ns + (3 * NS_PER_SECOND);
+}
+
 /* Notes the verdicts of a Produce response and returns its error code. */
 static int16_t take_record(struct tenant *tenant, const struct produce_response *response)
 {
@@ -90,7 +101,7 @@ static int16_t take_record(struct tenant *tenant, const struct produce_response 
         return CALLER_NO_RESPONSE;
     }
     error = response->responses[0].partition_responses[0].error_code;
-    for (size_t i = 0; i < tenant->write->need_count; i++) {
+    for (size_t i = 0; i < tenant->write->need_count && !is_refused_after_pause(tenant, response); i++) {
         /* Only a client with the rights may learn where the leader is. */
         tenant_note_error(tenant, tenant->write->needs[i],
                           (int16_t)(error == ERROR_NOT_LEADER_OR_FOLLOWER ? ERROR_NONE : error));

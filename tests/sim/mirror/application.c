@@ -5,6 +5,7 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/keyed.h"
 #include "tests/sim/mirror/history.h"
+#include "tests/sim/mirror/orders.h"
 
 #include <stdio.h>
 
@@ -297,6 +298,8 @@ bool application_audit(struct application *application)
         well = pair_await(pair, producer_is_finished, &application->producers[i], "every partition takes a record");
     }
     well = well && (!pair->plan.transactions || application_audit_transactions(application));
+    /* A quota from the time when this site was the source would slow the reading past its deadline. */
+    well = well && (!pair->plan.quotas || pair->leg == 0 || order_fetch_quota(pair->orders, pair->source, 0));
     consumer_verify(&application->consumer);
     if (well && await_reading(pair, &application->consumer)) {
         ledger_audit_order(&pair->ledger);

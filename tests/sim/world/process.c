@@ -309,6 +309,7 @@ void sim_process_pause(struct sim_process *process)
 void sim_process_resume(struct sim_process *process)
 {
     process->paused = false;
+    process->resumed_ns = sim_now_ns(process->world);
     sim_say(process->world, "%s goes on", process->name);
     lanes_resume(process);
     for (unsigned i = 0; i < process->loop_count; i++) {

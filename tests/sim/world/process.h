@@ -64,6 +64,7 @@ struct sim_process {
     const struct sim_program *program;
     enum process_state state;
     bool paused;
+    uint64_t resumed_ns; /* when its last pause ended; 0: it has had none */
     bool dark; /* since a power cut: the machine does not even answer */
     uint32_t incarnation;
     enum status start_status;
