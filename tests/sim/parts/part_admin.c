@@ -314,6 +314,12 @@ static bool carry_out_throttled(struct admin_part *part, const struct admin_orde
     if (!set_for_nodes(part, rate, NULL)) {
         return false;
     }
+    /* A request of the storm that is still in doubt may have set a node's own throttle since the clean-up. */
+    for (struct admin_order late = {.node = -1}; plan_cleanup(peek_image(part->scene->cluster), &late);) {
+        if (!carry_out(part, &late)) {
+            return false;
+        }
+    }
     part->wanted = *order;
     return true;
 }
