@@ -16,8 +16,9 @@ import run
 REPOSITORY = os.environ.get("MAVEN_REPOSITORY", "https://repo.maven.apache.org/maven2")
 FETCH_TIMEOUT_S, RUN_TIMEOUT_S = 120, 300
 JARS = pathlib.Path(run.ROOT, "build", "bench", "kafka")
-# The heap of kafka-producer-perf-test.sh.
-TOOL_OPTIONS = ["-Xmx512m"]
+COMMON_OPTIONS = ["-Duser.language=en", "-Duser.country=US", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
+# The heap is that of kafka-producer-perf-test.sh. The producer logs a retry as a warning.
+TOOL_OPTIONS = ["-Xmx512m", "-Dorg.slf4j.simpleLogger.log.org.apache.kafka.clients.producer.internals.Sender=warn"]
 
 
 class BrokenRun(Exception):
@@ -38,7 +39,7 @@ def fetch_jar(digest, path):
     try:
         with urllib.request.urlopen(f"{REPOSITORY}/{path}", timeout=FETCH_TIMEOUT_S) as response:
             data = response.read()
-    except OSError as error:
+    except (OSError, ValueError) as error:
         raise SystemExit(f"cannot fetch {REPOSITORY}/{path}: {error}; MAVEN_REPOSITORY may name a mirror") from None
     if hashlib.sha256(data).hexdigest() != digest:
         raise SystemExit(f"{REPOSITORY}/{path} does not have the digest in kafka_jars.txt")
@@ -56,8 +57,7 @@ def java():
                                                stderr=subprocess.STDOUT, check=True).stdout)
     if not release or int(release[0]) < 17:
         raise SystemExit("Kafka needs a JDK of version 17 or later")
-    return ["java", "-Duser.language=en", "-Duser.country=US", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp",
-            ":".join(fetch_jar(*jar) for jar in listed_jars())]
+    return ["java", *COMMON_OPTIONS, "-cp", ":".join(fetch_jar(*jar) for jar in listed_jars())]
 
 
 def version():
@@ -71,26 +71,38 @@ def start_runner():
 
 
 class Tools:
-    """The tools, for one listener. `runner` is from start_runner, and `settings` are the clients' KEY=VALUE."""
+    """The tools, for one listener. `runner` is from start_runner, `settings` are the clients' KEY=VALUE, and
+    `servers` the processes that must keep running."""
 
-    def __init__(self, runner, bootstrap, settings=()):
-        self.runner, self.bootstrap, self.settings = runner, bootstrap, settings
+    def __init__(self, runner, bootstrap, settings=(), servers=()):
+        self.runner, self.bootstrap, self.settings, self.servers = runner, bootstrap, settings, servers
+
+    def watch(self, ended, reasons):
+        """Without a server, ProducerPerformance would wait a minute for each record."""
+        for _ in range(RUN_TIMEOUT_S):
+            if ended.wait(1):
+                return
+            if any(server.poll() is not None for server in self.servers):
+                reasons.append("has lost its server, which has exited")
+                break
+        else:
+            reasons.append(f"has not ended within {RUN_TIMEOUT_S} s")
+        self.runner.process.kill()
 
     def call(self, tool, result, *words):
         """Returns the matches of the expression `result` in the output."""
-        # Without a server, ProducerPerformance would wait a minute for each record.
-        watchdog = threading.Timer(RUN_TIMEOUT_S, self.runner.process.kill)
-        watchdog.start()
+        ended, reasons = threading.Event(), ["has crashed"]
+        threading.Thread(target=self.watch, args=(ended, reasons), daemon=True).start()
         try:
             code, output = self.runner.run(f"org.apache.kafka.tools.{tool}", "--bootstrap-server", self.bootstrap,
                                            *map(str, words))
         except (importlib.import_module("suite").Failure, BrokenPipeError):
-            raise RuntimeError(f"{tool} has crashed, or has not ended within {RUN_TIMEOUT_S} s") from None
+            raise RuntimeError(f"{tool} {reasons[-1]}") from None
         finally:
-            watchdog.cancel()
+            ended.set()
         found = re.findall(result, output, re.MULTILINE)
         # The tools exit with 0 after most errors.
-        if code != 0 or not found or re.search(r"Exception|ERROR|WARNING", output):
+        if code != 0 or not found or re.search(r"Exception|ERROR|WARN", output):
             raise BrokenRun(f"{tool} has failed:\n{output[:2000]}")
         return found
 

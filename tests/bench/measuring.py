@@ -20,8 +20,10 @@ def resident_mb(processes):
 
 
 def idle_seconds():
-    """Of all processors together, including the time in which they waited for a disk."""
-    return sum(map(int, pathlib.Path("/proc/stat").read_text().split()[4:6])) / os.sysconf("SC_CLK_TCK")
+    """Of all processors that this process may use, including the time in which they waited for a disk."""
+    names = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+    rows = (line.split() for line in pathlib.Path("/proc/stat").read_text().splitlines())
+    return sum(int(row[4]) + int(row[5]) for row in rows if row[0] in names) / os.sysconf("SC_CLK_TCK")
 
 
 def rest_disk(directory):

@@ -125,7 +125,7 @@ class Bench:
     def program(self, name):
         path = os.path.join(self.options.build, "bin", name)
         if not os.path.exists(path):
-            raise SystemExit(f"{path} is missing: ninja -C {self.options.build} {name}")
+            raise SystemExit(f"{path} is missing: run ./start, or ninja -C {self.options.build} {name}")
         return path
 
     def load(self, mode, arguments, timeout=180):

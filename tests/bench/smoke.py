@@ -79,11 +79,11 @@ def check_redraw(directory):
                            stdout=subprocess.PIPE, text=True, check=True).stdout
     check("the table has the medians, and the range of their ratio",
           "| produce | 200 MB/s* | 100 MB/s* | 2 [0.5 - 8] | 200 | 100 | 2 [0.5 - 8] |\n" in table)
-    check("a Kafka that lacks processors has no figure", table.count("ms | needs more cores |  |") == 2)
+    check("a Kafka that lacks processors has no figure", table.count("ms | not measurable here |  |") == 2)
     svg = ElementTree.parse(stem + ".svg").getroot()
     labels = [text.text for text in svg.findall("{*}text")]
     check("text stays text in the chart", "<4&3>" in labels[0])
-    check("each of four panels labels its bars", labels.count("2,470") == labels.count("0.25") == 4)
+    check("each of four panels labels its bars", labels.count("2,470") == 3 and labels.count("0.25*") == 1)
     widths = [float(bar.get("width")) for bar in svg.findall("{*}rect")[1:]]
     check("bars are in proportion", len(widths) == 15 and abs(widths[0] / widths[2] - 12.34) < 0.2)
 
@@ -91,7 +91,7 @@ def check_redraw(directory):
 def check_broken_runs():
     """Kafka's tools exit with 0 in all these cases."""
     def breaks(output, action):
-        runner = types.SimpleNamespace(run=lambda *_: (0, output), process=types.SimpleNamespace(kill=None))
+        runner = types.SimpleNamespace(run=lambda *_: (0, output))
         try:
             action(kafka_tools.Tools(runner, "node:9092"))
         except kafka_tools.BrokenRun:

@@ -34,13 +34,16 @@ import measuring
 import replicas
 import run
 import versus_report
-from versus_workloads import WIDE, WORKLOADS, System, write_payloads
+from versus_workloads import WIDE, WORKLOADS, System, await_idle_machine, write_payloads
 
 # Of both systems. The tools do not count this wait, but it would lengthen the comparison.
 SETTINGS = ["group.initial.rebalance.delay.ms=0"]
 # The data of a run with many partitions.
 WIDE_RECORDS = 300_000
 CLOUD_MEMORY_BYTES = 4 << 30
+FREE_BYTES_MIN = 10_000_000_000
+# A run that takes so many times as long as planned was disturbed.
+SLOWDOWN_MAX = 8
 
 
 def make_fleet(bench, system):
@@ -72,18 +75,25 @@ def measure_warm(options, systems, name, workload):
     until = time.monotonic() + options.kafka_warmup
     records = {setup: systems[system_of(setup)].find_records(workload, setup, until * (setup == "kafka-default"))
                for setup in sorted(workload.setups)}
-    return run_rounds(options, name, workload,
-                      lambda setup: systems[system_of(setup)].run(workload, setup, records[setup]))
+
+    def run_once(setup):
+        figures = systems[system_of(setup)].run(workload, setup, records[setup])
+        if workload.kind != "consume" and figures["seconds"] > SLOWDOWN_MAX * max(1, options.seconds):
+            raise RuntimeError(f"{name} took {figures['seconds']:.0f} s with {setup}: something has disturbed it")
+        return figures
+
+    return run_rounds(options, name, workload, run_once)
 
 
 def measure_fresh(bench, runner, name, workload):
     """Each run has new servers."""
     def run_once(setup):
+        await_idle_machine()
         with make_fleet(bench, system_of(setup)) as fleet:
             system = System(fleet, runner)
-            if workload.kind != "start":
-                for _ in range(2):
-                    system.run(WORKLOADS["produce-keyed"], setup, WIDE_RECORDS)
+            until = time.monotonic() + 2 * bench.options.kafka_warmup * (workload.kind != "start")
+            while time.monotonic() < until:
+                system.run(WORKLOADS["produce-keyed"], setup, WIDE_RECORDS)
             return system.run(workload, setup, WIDE_RECORDS)
 
     return run_rounds(bench.options, name, workload, run_once)
@@ -109,15 +119,24 @@ def describe(bench):
     return {"date": datetime.date.today().isoformat(), "millrace": millrace.stdout.split()[-1],
             "kafka": kafka_tools.version(), "cores": len(os.sched_getaffinity(0)), "kernel": platform.release(),
             "brokers": bench.options.brokers, "seconds": bench.options.seconds,
-            "disk": "an emulated cloud disk" if bench.options.cloud else "the local disk"}
+            "disk": "an emulated cloud disk that may have 100 MiB of dirty pages" if bench.options.cloud
+            else "the local disk"}
 
 
 def compare(options):
     began = time.monotonic()
-    kafka_tools.java()
+    bench = run.Bench(options)
+    home = bench.scratch
+    try:
+        results = describe(bench)
+        if not options.cloud and shutil.disk_usage(home).free < FREE_BYTES_MIN:
+            raise SystemExit(f"{home} has less than 10 GB of free space: name another folder with --scratch")
+        kafka_tools.java()
+        await_idle_machine()
+    except BaseException:
+        os.rmdir(home)
+        raise
     with contextlib.ExitStack() as stack:
-        bench = run.Bench(options)
-        home, results = bench.scratch, describe(bench)
         if options.cloud:
             disk = stack.enter_context(
                 cloud_disk.mounted(os.path.join(home, "disk"), "ext4", cloud_disk.USUAL, CLOUD_MEMORY_BYTES))
@@ -148,8 +167,8 @@ def parse():
         help="before each workload, and four times as long at first (default: %(default)s)")
     add("--backlog-mb", type=int, default=1000, help="the data that the consumer reads (default: %(default)s)")
     add("--scratch", help="directory for the data, whose disk is measured (default: build/bench)")
-    add("--output", default=os.path.join(run.ROOT, "build", "bench", "versus-kafka"), metavar="STEM",
-        help="of the files STEM.md, STEM.svg and STEM.json (default: build/bench/versus-kafka)")
+    add("--output", metavar="STEM",
+        help="of the files STEM.md, STEM.svg and STEM.json (default: build/bench/versus-kafka, or that of --redraw)")
     add("--redraw", metavar="RESULTS.json", help="measure nothing")
     parser.set_defaults(loops=None)
     options = parser.parse_args()
@@ -159,33 +178,49 @@ def parse():
         parser.error("--rounds, --seconds, --backlog-mb and --kafka-warmup must be positive")
     if options.cloud and os.geteuid() != 0:
         parser.error("--cloud needs root")
+    default = options.redraw or os.path.join(run.ROOT, "build", "bench", "versus-kafka.json")
+    options.output = options.output or default.removesuffix(".json")
     return options
 
 
 def write(path, text):
-    os.makedirs(os.path.dirname(os.path.abspath(path)), exist_ok=True)
     pathlib.Path(path).write_text(text, encoding="utf-8")
     run.say(f"written to {path}")
 
 
+def report(results, stem):
+    print(versus_report.table(results))
+    write(f"{stem}.md", versus_report.table(results) + "\n")
+    if chart := versus_report.chart(results):
+        write(f"{stem}.svg", chart)
+
+
 def main():
     options = parse()
+    folder = os.path.dirname(os.path.abspath(options.output))
+    os.makedirs(folder, exist_ok=True)
+    if not os.access(folder, os.W_OK):
+        sys.exit(f"cannot write to {folder}")
     if options.redraw:
-        results = json.loads(pathlib.Path(options.redraw).read_text(encoding="utf-8"))
-    else:
-        signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
         try:
-            results = compare(options)
-        except (kafka_tools.BrokenRun, RuntimeError) as error:
-            sys.exit(f"the run is broken, and no results are written: {error}")
-        except subprocess.CalledProcessError as error:
-            sys.exit(f"the run is broken, and no results are written: {error.cmd[0]} has exited with "
-                     f"{error.returncode}\n{(error.stderr or b'').decode()}")
-        write(f"{options.output}.json", json.dumps(results, indent=1) + "\n")
-    print(versus_report.table(results))
-    write(f"{options.output}.md", versus_report.table(results) + "\n")
-    write(f"{options.output}.svg", versus_report.chart(results))
+            report(json.loads(pathlib.Path(options.redraw).read_text(encoding="utf-8")), options.output)
+        except (ValueError, KeyError, TypeError):
+            sys.exit(f"{options.redraw} does not have the results of this command")
+        return
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
+    for ending in ("json", "md", "svg"):
+        pathlib.Path(f"{options.output}.{ending}").unlink(missing_ok=True)  # they must not pass for this run's
+    results = compare(options)
+    write(f"{options.output}.json", json.dumps(results, indent=1) + "\n")
+    report(results, options.output)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except (kafka_tools.BrokenRun, RuntimeError, OSError) as error:
+        sys.exit(f"no results: {error}")
+    except subprocess.CalledProcessError as error:
+        sys.exit(f"no results: {error.cmd[0]} has exited with {error.returncode}\n{(error.stderr or b'').decode()}")
+    except KeyboardInterrupt:
+        sys.exit("interrupted")

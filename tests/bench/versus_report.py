@@ -12,9 +12,13 @@ SPEEDS = {"mb_per_s": "MB/s", "mean_ms": "ms", "start_s": "s"}
 PANELS = (("produce", "mb_per_s", "Produce", "MB/s, higher is better"),
           ("produce", "cpu_us", "Server CPU time", "µs for each record produced, lower is better"),
           ("latency", "mean_ms", "End-to-end latency", "mean in ms, lower is better"),
-          ("produce", "resident_mb", "Memory", "resident MB under load, lower is better"),
+          ("produce", "resident_mb", "Memory", "resident MB under load, lower is better; Kafka's heap is 1 GB"),
           ("consume", "mb_per_s", "Consume", "MB/s, higher is better"),
           ("start", "start_s", "Start", "seconds until the first acknowledgement, lower is better"))
+STARVED = "not measurable here"
+STARVED_NOTE = f"Where a speed is {STARVED}, Kafka has used up the machine's processors, and would be faster with more."
+STAR_NOTE = "A star means that the tool, and not the server, uses most of the CPU time and limits the rate."
+REPLICATION_NOTE = "Kafka is designed to rely on replication instead of syncs."
 # With less than this share of the machine idle, more processors would have made a run faster.
 IDLE_SHARE_MIN = 0.15
 # A tool that uses so many cores has a thread that is nearly always busy.
@@ -50,8 +54,9 @@ def median_of(workload, setup, measure):
     return statistics.median(values_of(workload, setup, measure) or [0])
 
 
-def is_limited_by_tool(workload, setup):
-    return median_of(workload, setup, "tool_cores") >= max(TOOL_CORES_MAX, median_of(workload, setup, "server_cores"))
+def star(workload, setup, measure):
+    limits = median_of(workload, setup, "tool_cores") >= max(TOOL_CORES_MAX, median_of(workload, setup, "server_cores"))
+    return "*" if limits and measure == "mb_per_s" else ""
 
 
 def lacks_processors(results, workload, setup):
@@ -63,16 +68,16 @@ def lacks_processors(results, workload, setup):
 def ratio(workload, pair, measure):
     """Millrace's median over Kafka's, and the lowest and highest ratio of any two of their rounds."""
     ours, theirs = (values_of(workload, setup, measure) for setup in pair)
-    return (f"{statistics.median(ours) / statistics.median(theirs):.3g} "
-            f"[{min(ours) / max(theirs):.2g} - {max(ours) / min(theirs):.2g}]")
+    return (f"{number(statistics.median(ours) / statistics.median(theirs))} "
+            f"[{number(min(ours) / max(theirs))} - {number(max(ours) / min(theirs))}]")
 
 
 def cells(results, workload, pair, measure, unit=""):
     """Millrace's figure, Kafka's, and their ratio."""
-    figures = [f"{number(median_of(workload, setup, measure))} {unit}".strip()
-               + "*" * (measure == "mb_per_s" and is_limited_by_tool(workload, setup)) for setup in pair]
+    figures = [f"{number(median_of(workload, setup, measure))} {unit}".strip() + star(workload, setup, measure)
+               for setup in pair]
     if measure in SPEEDS and lacks_processors(results, workload, pair[1]):
-        return [figures[0], "needs more cores", ""]
+        return [figures[0], STARVED, ""]
     return [*figures, ratio(workload, pair, measure)]
 
 
@@ -88,8 +93,8 @@ def pair_table(results, heading, pair):
             if all(values_of(workload, setup, measure) and values_of(workload, setup, "cpu_us") for setup in pair):
                 rows.append([workload["title"], *cells(results, workload, pair, measure, unit),
                              *cells(results, workload, pair, "cpu_us")])
-    return markdown(heading, ["workload", "Millrace", "Kafka", "ratio", "Millrace's CPU, µs a record", "Kafka's",
-                              "ratio"], rows)
+    return markdown(heading, ["workload", "Millrace", "Kafka", "ratio", "Millrace's CPU, µs a record", "Kafka's CPU",
+                              "ratio of CPU"], rows)
 
 
 def footprint_table(results):
@@ -120,10 +125,11 @@ def title_of(results):
 
 def table(results):
     lines = [line for heading, pair in PAIRS.items() for line in pair_table(results, heading, pair)]
+    notes = [note for mark, note in (("*", STAR_NOTE), (STARVED, STARVED_NOTE)) if any(mark in line for line in lines)]
     return "\n".join([
         *lines, *footprint_table(results), f"{title_of(results)}. {conditions(results)}",
         f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's, with its range.",
-        "A star means that the tool, and not the server, limits the rate."])
+        f"{REPLICATION_NOTE} Its heap is 1 GB. CPU times leave out the kernel's writeback.", *notes])
 
 
 def text(x, y, words, style=None):
@@ -143,18 +149,21 @@ def panel(results, left, top, name, measure, title, unit):
         y = top + 40 + row * ROW_HEIGHT + row // 2 * PAIR_GAP
         parts.append(text(left, y + 12, SETUPS[setup]))
         if setup not in shown:
-            parts.append(text(zero, y + 12, "needs more cores", "note"))
+            parts.append(text(zero, y + 12, STARVED, "note"))
             continue
         median, least, most = (function(shown[setup]) for function in (statistics.median, min, max))
         parts += [f'<rect class="{setup.split("-")[0]}" x="{zero}" y="{y}" width="{max(1, median * scale):.1f}" '
                   f'height="{BAR_HEIGHT}"/>',
                   f'<path d="M{zero + least * scale:.1f} {y + BAR_HEIGHT / 2}H{zero + most * scale:.1f}"/>',
-                  text(zero + most * scale + 6, y + 12, number(median))]
+                  text(zero + most * scale + 6, y + 12, number(median) + star(workload, setup, measure))]
     return parts
 
 
 def chart(results):
+    """None if no workload has a panel."""
     panels = [one for one in PANELS if one[0] in results["workloads"]]
+    if not panels:
+        return None
     width, height = 2 * PANEL_WIDTH + MARGIN, HEADER + (len(panels) + 1) // 2 * PANEL_HEIGHT
     title = f"{title_of(results)}, measured with Kafka's own tools"
     parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
@@ -164,7 +173,7 @@ def chart(results):
              text(MARGIN, 52, f"{conditions(results)} Records have 1 KiB and acks=all.", "note"),
              text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. Of four bars, the upper "
                   "pair does not sync, and the lower pair syncs before it acknowledges.", "note"),
-             text(MARGIN, 84, "Kafka is designed to rely on replication instead of syncs.", "note")]
+             text(MARGIN, 84, f"{REPLICATION_NOTE} {STAR_NOTE}", "note")]
     for index, one in enumerate(panels):
         parts += panel(results, MARGIN + index % 2 * PANEL_WIDTH, HEADER + index // 2 * PANEL_HEIGHT, *one)
     return "\n".join([*parts, "</svg>\n"])

@@ -16,8 +16,9 @@ SETUPS = {"millrace-memory": ["durability=memory"], "kafka-default": [], "millra
           "kafka-flush": ["flush.messages=1"]}
 DEFAULTS = ("millrace-default", "kafka-default")
 KEYS = ["--key-distribution", "random", "--record-key-range", 1_000_000]
-# A run begins once the servers use less than this share of a core, or after the timeout.
-IDLE_CORES, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.1, 0.1, 2
+# A run begins once the whole machine uses less than so many cores. Otherwise the comparison fails after the timeout.
+BUSY_CORES_MAX, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.25, 0.2, 60
+CORES = len(os.sched_getaffinity(0))
 FIRST_RECORDS = 200
 # A run that finds a setup's rate may be so many times larger than the one before it.
 GROWTH_MAX = 20
@@ -41,12 +42,13 @@ WORKLOADS = {
     "produce-small": Workload("produce 100 B", "produce", size=100),
     "produce-large": Workload("produce 10 KiB", "produce", size=10240),
     "produce-keyed": Workload("produce with keys, 60 partitions", "produce", partitions=60, keyed=True),
-    "produce-acks-1": Workload("produce with acks=1", "produce", acks="1"),
+    "produce-acks-1": Workload("produce with acks=1, which waits for no sync", "produce", acks="1",
+                               setups=("millrace-memory", "kafka-default", "millrace-default")),
     "produce-tls": Workload("produce with TLS", "produce", tls=True),
     "produce-lz4": Workload("produce JSON with lz4", "produce", compression="lz4"),
-    "consume": Workload("consume", "consume", setups=DEFAULTS),
+    "consume": Workload("consume from the page cache", "consume", setups=DEFAULTS),
     "consume-tls": Workload("consume with TLS", "consume", tls=True, setups=DEFAULTS),
-    "latency": Workload("end to end", "latency"),
+    "latency": Workload("mean latency, end to end", "latency"),
     "start": Workload("start", "start", setups=DEFAULTS)}
 # These take long, and run only if they are named.
 WIDE = {f"partitions-{count}": Workload(f"{count:,} partitions with keys", "crash", partitions=count, keyed=True,
@@ -63,6 +65,19 @@ def write_payloads(path, size):
             print(json.dumps({"order": chance.getrandbits(64), "items": items})[:size], file=file)
 
 
+def await_idle_machine(servers=()):
+    """A JVM goes on compiling after a run, and other work would spoil the figures. Servers with many partitions may
+    never rest, so they are waited for only briefly."""
+    began = time.monotonic()
+    while (waited := time.monotonic() - began) < IDLE_TIMEOUT_S:
+        idle, own = idle_seconds(), cpu_seconds(servers)
+        time.sleep(IDLE_SAMPLE_S)
+        busy = CORES * IDLE_SAMPLE_S - (idle_seconds() - idle)
+        if busy - (cpu_seconds(servers) - own) * (waited > IDLE_TIMEOUT_S / 20) < BUSY_CORES_MAX * IDLE_SAMPLE_S:
+            return
+    raise RuntimeError(f"other work has kept this machine busy for {IDLE_TIMEOUT_S} s")
+
+
 class System:
     """A cluster and its tools. Each run that writes has a new topic, so that it pays for no other run's writeback."""
 
@@ -76,9 +91,10 @@ class System:
 
     def tools(self, tls=False):
         if not tls:
-            return kafka_tools.Tools(self.runner, self.fleet.bootstrap)
-        trust = ["ssl.truststore.type=PEM", f"ssl.truststore.location={self.path('authority.pem')}"]
-        return kafka_tools.Tools(self.runner, self.fleet.tls_bootstrap, ["security.protocol=SSL", *trust])
+            return kafka_tools.Tools(self.runner, self.fleet.bootstrap, (), self.fleet.processes)
+        settings = ["security.protocol=SSL", "ssl.truststore.type=PEM",
+                    f"ssl.truststore.location={self.path('authority.pem')}"]
+        return kafka_tools.Tools(self.runner, self.fleet.tls_bootstrap, settings, self.fleet.processes)
 
     def create_topic(self, workload, setup):
         """Returns when every partition has a leader that serves."""
@@ -109,33 +125,30 @@ class System:
             cloud_disk.trim(os.path.dirname(self.fleet.bench.scratch))
 
     def measure(self, records, action):
-        """Returns the action's result, and what the servers and the tool have used meanwhile."""
+        """`action` returns the records per second. The tool's start and end count for the CPU time, but not for the
+        seconds, in which they would look like idle time."""
         def clocks():
-            return (time.monotonic(), cpu_seconds(self.fleet.processes), cpu_seconds([self.runner.process]),
-                    idle_seconds())
+            return (cpu_seconds(self.fleet.processes), cpu_seconds([self.runner.process]),
+                    CORES * time.monotonic() - idle_seconds())
 
         rest_disk(self.fleet.bench.scratch)
-        until = time.monotonic() + IDLE_TIMEOUT_S
-        while time.monotonic() < until:  # a JVM goes on compiling after a run
-            before = cpu_seconds(self.fleet.processes)
-            time.sleep(IDLE_SAMPLE_S)
-            if cpu_seconds(self.fleet.processes) - before < IDLE_CORES * IDLE_SAMPLE_S:
-                break
+        await_idle_machine(self.fleet.processes)
         begin = clocks()
-        result = action()
-        seconds, servers, tool, idle = (end - start for start, end in zip(begin, clocks(), strict=True))
+        seconds = records / action()
+        servers, tool, busy = (end - start for start, end in zip(begin, clocks(), strict=True))
         self.fleet.check_running()
-        return result, {"records": records, "seconds": seconds, "cpu_us": servers * 1e6 / records,
-                        "server_cores": servers / seconds, "tool_cores": tool / seconds, "idle_cores": idle / seconds}
+        return {"records": records, "seconds": seconds, "cpu_us": servers * 1e6 / records,
+                "server_cores": servers / seconds, "tool_cores": tool / seconds,
+                "idle_cores": max(0, CORES - busy / seconds)}
 
     def write(self, topic, workload, records):
         words = (["--payload-file", self.path("payloads.json")] if workload.compression else
                  ["--record-size", workload.size]) + (KEYS if workload.keyed else [])
         settings = [f"acks={workload.acks}", f"compression.type={workload.compression or 'none'}"]
-        rate, figures = self.measure(records, lambda: self.tools(workload.tls).produce(topic, records, words, settings))
+        figures = self.measure(records, lambda: self.tools(workload.tls).produce(topic, records, words, settings))
         memory_mb = resident_mb(self.fleet.processes)
         self.await_durable(topic, workload, records)
-        return figures | {"mb_per_s": rate * workload.size / 1e6, "resident_mb": memory_mb}
+        return figures | {"mb_per_s": records * workload.size / 1e6 / figures["seconds"], "resident_mb": memory_mb}
 
     def await_durable(self, topic, workload, records):
         """With acks=1, the last records are acknowledged before they are committed."""
@@ -156,17 +169,17 @@ class System:
         if not self.backlog:
             self.backlog = self.create_topic(workload, setup)
             self.write(self.backlog, workload, records)
-        rate, figures = self.measure(
-            records, lambda: self.tools(workload.tls).consume(self.backlog, next(self.names), records))
-        return figures | {"mb_per_s": rate * workload.size / 1e6}
+        group = next(self.names)
+        figures = self.measure(records, lambda: self.tools(workload.tls).consume(self.backlog, group, records))
+        return figures | {"mb_per_s": records * workload.size / 1e6 / figures["seconds"]}
 
     def latency(self, workload, setup, records):
         topic = self.create_topic(workload, setup)
-        mean, figures = self.measure(
-            records, lambda: self.tools().round_trips(topic, records, workload.size, workload.acks))
+        figures = self.measure(
+            records, lambda: 1000 / self.tools().round_trips(topic, records, workload.size, workload.acks))
         self.await_records(topic, records)
         self.delete_topic(topic)
-        return figures | {"mean_ms": mean}
+        return figures | {"mean_ms": figures["seconds"] * 1000 / records}
 
     def acknowledge(self, topic):
         subprocess.run([self.fleet.bench.program("millrace"), "produce", topic, "--bootstrap", self.fleet.bootstrap],
