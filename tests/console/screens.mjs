@@ -4,7 +4,7 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { inTab, SHOTS } from "./browser.mjs";
 import { eventually, ROOT } from "./cluster.mjs";
-import { troubledWorld } from "./world.mjs";
+import { troubledWorld, world } from "./world.mjs";
 
 /** By name: the address, and text that shows that the screen has the cluster's real state. */
 const SCREENS = {
@@ -43,9 +43,20 @@ const visit = (name, [address, ...texts]) =>
         await tab.inspect(name);
     });
 
-export const screenTests = Object.fromEntries(
-    Object.entries(SCREENS).map(([name, screen]) => [name, visit(name, screen)]),
-);
+const PLOT_HISTORY_MS = 90_000;
+
+const portrait = inTab(world, async (tab) => {
+    await tab.go("");
+    await tab.page.waitForTimeout(PLOT_HISTORY_MS);
+    await tab.see("Healthy", tab.page.getByRole("heading", { level: 1 }));
+    await tab.screenshot("readme");
+    copyFileSync(join(SHOTS, "readme.png"), join(ROOT, "docs/images/console.png"));
+});
+
+export const screenTests = Object.fromEntries([
+    ...(process.argv.includes("--readme") ? [["the picture for the manual", portrait]] : []),
+    ...Object.entries(SCREENS).map(([name, screen]) => [name, visit(name, screen)]),
+]);
 
 export const homeTests = {
     "the verdict names the dead node, and the plots move": inTab(troubledWorld, async (tab) => {
@@ -61,9 +72,6 @@ export const homeTests = {
         await tab.see(/[1-9][\d.]* KiB\/s/, tab.page.locator(".legend").first());
         const before = await plot();
         await eventually(async () => assert.ok((await plot()) !== before));
-        await tab.screenshot("readme");
-        if (process.argv.includes("--readme"))
-            copyFileSync(join(SHOTS, "readme.png"), join(ROOT, "docs/images/console.png"));
         await tab.inspect("home");
         await tab.page
             .getByRole("heading", { level: 1 })
