@@ -29,7 +29,7 @@ STYLE = """text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-size:18p
 .note{fill:#59636e;font-size:12px}.page{fill:#fff}.millrace{fill:#1f77d0}.kafka{fill:#9aa3ad}path{stroke:#1f2328}
 @media(prefers-color-scheme:dark){text{fill:#e6edf3}.note{fill:#9ea7b3}.page{fill:#0d1117}.kafka{fill:#656e79}
 path{stroke:#e6edf3}}"""
-MARGIN, HEADER, PANEL_WIDTH, PANEL_HEIGHT = 20, 100, 440, 152
+MARGIN, HEADER, PANEL_WIDTH, PANEL_HEIGHT = 20, 116, 440, 152
 LABEL_WIDTH, BAR_WIDTH, BAR_HEIGHT, ROW_HEIGHT, PAIR_GAP = 196, 175, 15, 20, 8
 
 
@@ -173,7 +173,7 @@ def chart(results):
              text(MARGIN, 52, f"{conditions(results)} Records have 1 KiB and acks=all.", "note"),
              text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. Of four bars, the upper "
                   "pair does not sync, and the lower pair syncs before it acknowledges.", "note"),
-             text(MARGIN, 84, f"{REPLICATION_NOTE} {STAR_NOTE}", "note")]
+             text(MARGIN, 84, REPLICATION_NOTE, "note"), text(MARGIN, 100, STAR_NOTE, "note")]
     for index, one in enumerate(panels):
         parts += panel(results, MARGIN + index % 2 * PANEL_WIDTH, HEADER + index // 2 * PANEL_HEIGHT, *one)
     return "\n".join([*parts, "</svg>\n"])
