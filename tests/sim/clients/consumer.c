@@ -22,9 +22,9 @@
 
 /* An incremental fetch session (KIP-227) that a node keeps for this reader: requests name what has changed. */
 struct session {
-    const struct rpc_client *rpc; /* of its node; only compared */
-    int32_t id;                   /* 0: none */
-    int32_t epoch;                /* of the next request */
+    int32_t node;
+    int32_t id;    /* 0: none */
+    int32_t epoch; /* of the next request */
     const struct ledger_topic *topic; /* the partition that it reads; NULL: none yet */
     int32_t partition;
     int64_t offset;
@@ -364,10 +364,12 @@ static void session_forget(struct session *session, const struct consumer_run *r
 }
 
 /* Makes the request one of the session, which begins with it if there is none, or without one. */
-static void session_use(struct session *session, struct consumer_run *run, const struct rpc_client *rpc,
-                        struct fetch_request *request, struct fetch_request_forgotten_topics_data *forgotten)
+static void session_use(struct session *session, struct consumer_run *run, struct fetch_request *request,
+                        struct fetch_request_forgotten_topics_data *forgotten)
 {
-    if (session->id != 0 && session->rpc != rpc) {
+    const int32_t node = reading_partition(run)->leader;
+
+    if (session->id != 0 && session->node != node) {
         *session = (struct session){0};
     }
     if (session->id == 0 && env_random(run->agent.env) % 2 == 0) {
@@ -383,7 +385,7 @@ static void session_use(struct session *session, struct consumer_run *run, const
     if (session->id != 0 && request->forgotten_topics_data_count == 0 && session->offset == run->cursor.offset) {
         request->topics_count = 0;
     }
-    session->rpc = rpc;
+    session->node = node;
     session->topic = run->cursor.topic;
     session->partition = run->cursor.partition;
     session->offset = run->cursor.offset;
@@ -411,7 +413,7 @@ static void reading_fetch(struct consumer_run *run, struct rpc_client *rpc)
     request.max_bytes = FETCH_BYTES_MOST;
     request.topics = &topic;
     request.topics_count = 1;
-    session_use(&run->session, run, rpc, &request, &forgotten);
+    session_use(&run->session, run, &request, &forgotten);
     /* A session may have prepared its response for a partition at any time since the partition was last named. */
     if (request.topics_count > 0) {
         cursor_note(&run->cursor);
