@@ -310,15 +310,21 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
         .policy = target->policy};
     const bool unchanged = extent.start == target->extent.start && extent.end == target->extent.end &&
                            extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
+    const bool may_skip = target->finished && !decided && !damaged;
 
+    if (may_skip && periodic && request <= target->request && copy_target_undoes_trim(target, &extent, now_ns)) {
+        target_note_whole(schedule, target, now_ns);
+        return false;
+    }
     target->request = int64_max(target->request, request);
     target->trim_copies = periodic ? 0 : target->trim_copies;
     target->extent = extent;
-    if (target->finished && target->skips < COPY_SKIPS_MAX && unchanged && !decided && !damaged) {
+    if (may_skip && unchanged && target->skips < COPY_SKIPS_MAX) {
         target->skips++;
         target_note_whole(schedule, target, now_ns);
         return false;
     }
+    target->trimmed_ns = 0;
     target->begun_ns = now_ns;
     target->damaged_object = damaged_object;
     job_start(job, target, partition->topic->name, urgent);

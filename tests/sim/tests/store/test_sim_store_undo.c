@@ -266,25 +266,60 @@ static void trims_do_not_displace_the_last_periodic_copy(void **state)
     assert_in_range(manifests(site, "orders"), 2, 3);
 }
 
+static void empty_manually(struct rig *rig)
+{
+    struct delete_records_request_topics_partitions row = {.offset = -1};
+    struct delete_records_request_topics topic = {.name = rig->topic, .partitions = &row, .partitions_count = 1};
+    const struct delete_records_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
+
+    ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
+        delete_records_error);
+}
+
 /* Each of them postpones the periodic copy. */
 static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
-    struct delete_records_request_topics_partitions row = {.offset = -1};
-    struct delete_records_request_topics topic = {.name = STRING("orders"), .partitions = &row, .partitions_count = 1};
-    const struct delete_records_request request = {
-        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
 
     create_topic(rig, "orders", COPIED);
     grow(rig, 1, 1);
     for (int i = 0; i < 40; i++) {
         produce(rig, 0, 1, 0);
-        ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
-            delete_records_error);
+        empty_manually(rig);
         sim_run_for(site->world, 300 * NS_PER_MS);
     }
     assert_in_range(manifests(site, "orders"), 4, 15);
+}
+
+static void an_emptying_can_be_undone_for_many_short_intervals(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    grow(rig, 2, 5);
+    empty_manually(rig);
+    sim_run_for(site->world, 890 * NS_PER_SECOND);
+    assert_int_equal(listed(rig, "orders").copies[0].records, 10);
+    assert_true(tier_reported_copy_ms(image_of(rig), (struct topic_partition){id_of(rig, "orders"), 0}) >
+                last_trim(rig)->copied_ms + 880000);
+    sim_run_for(site->world, 30 * NS_PER_SECOND);
+    assert_int_equal(stored_bytes(site, "orders", STORE_KIND_DATA), 0);
+}
+
+static void records_after_an_emptying_are_copied_in_time(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "orders", COPIED);
+    grow(rig, 2, 5);
+    empty_manually(rig);
+    grow(rig, 2, 1);
+    sim_run_for(site->world, 1300 * NS_PER_MS);
+    assert_int_equal(listed(rig, "orders").copies[0].records, 2);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -302,6 +337,8 @@ int main(void)
         TEST(only_periodic_copies_read_the_retained_manifests),
         TEST(trims_do_not_displace_the_last_periodic_copy),
         TEST(the_copies_of_frequent_manual_trims_are_pruned),
+        TEST(an_emptying_can_be_undone_for_many_short_intervals),
+        TEST(records_after_an_emptying_are_copied_in_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
