@@ -61,11 +61,12 @@ def emptied_topic(team):
 
 
 def mistyped_retention(team):
-    primary, before, made = team.primary, start_offsets(team.primary), time.monotonic_ns()
-    made_ms = time.time() * 1000
+    with team.workload.lock:  # after an earlier mistake, the log begins with records that the ledger has forgotten
+        firsts = [team.workload.ledger.records[TRANSACTIONAL, number][0].offset for number in range(PARTITIONS)]
+    primary, made, made_ms = team.primary, time.monotonic_ns(), time.time() * 1000
     primary.run('topic', 'set', TRANSACTIONAL, 'retention.ms=7', '--yes')
     wait_until('the loss', HANG_SECONDS,
-               lambda: all(now > old for now, old in zip(start_offsets(primary), before, strict=True)))
+               lambda: all(start > first for start, first in zip(start_offsets(primary), firsts, strict=True)))
     starts = start_offsets(primary)
 
     def undo():
