@@ -19,9 +19,10 @@
 #define TRANSACTION_WAIT_NS (2 * NS_PER_SECOND)
 /* After so long a changed policy counts as intended, and what it removes is ordinary expiry. */
 #define POLICY_WATCH_MS THRESHOLD("backup.policy_watch_ms", INT64_C(3600000), 5000, 60000)
-/* Until then, the pause between two copies equals the age of the change, within these bounds. The upper one is less
- * than the default interval of the retention check, which is therefore not delayed. */
-#define POLICY_PAUSE_MIN_MS INT64_C(10000)
+/* Until then, the pause between two copies equals the age of the change, within these bounds. The second copy lacks
+ * records, so the lower bound lets a restarted leader make its first one before (tier_awaits_confirmation). The upper
+ * one is less than the default interval of the retention check, which is therefore not delayed. */
+#define POLICY_PAUSE_MIN_MS INT64_C(40000)
 #define POLICY_PAUSE_MAX_MS INT64_C(240000)
 /* A copy that has failed and then stored nothing for so long no longer holds a removal back. */
 #define OUTAGE_MS THRESHOLD("backup.outage_ms", INT64_C(120000), 2000, 20000)
