@@ -169,6 +169,10 @@ def trims(team):
 
 def mistakes(team):
     """During a rolling restart, each mistake of the runbook is made and undone, and nobody is paged."""
+    def overtakings():
+        return sum(len(node.says(f'event=mirror_overtaken topic={TRANSACTIONAL} ')) for node in team.standby.nodes)
+
+    before = overtakings()
     with team.prometheus.no_page():
         for machine, mistake in zip(itertools.cycle(team.shuffled(team.primary.machines)), team.shuffled(MISTAKES)):
             for server in machine.servers:
@@ -178,6 +182,8 @@ def mistakes(team):
                 server.start()
             undo()
             team.primary.await_healthy()
+    if overtakings() > before:  # a mistake has deleted records that the standby had yet to mirror
+        team.prometheus.excuse('MillraceMirrorRecordsLost')
 
 
 def store_key(team):

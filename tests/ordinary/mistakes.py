@@ -70,8 +70,9 @@ def mistyped_retention(team):
     starts = start_offsets(primary)
 
     def undo():
+        ended_ms = time.time() * 1000  # this log is so short that the next backup may have more records
         primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms')
-        copies = [copy for copy in describe(primary)['backup']['copies'] if copy['before_ms'] > made_ms]
+        copies = [copy for copy in describe(primary)['backup']['copies'] if made_ms < copy['before_ms'] < ended_ms]
         fullest = max(copies, key=lambda copy: copy['records'])
         expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', fullest['before_ms'], '--as', RESTORED),
                         lambda number, record: record.offset < starts[number] and record.stamp < made)
@@ -84,7 +85,8 @@ def mistyped_retention(team):
 def deleted_topic(team):
     primary, standby = team.sites
     name = f'later-{len(team.later_topics)}'
-    primary.run('topic', 'create', name, '-p', 1, '-r', 2, '--config=remote.backup.enable=true')
+    primary.run('topic', 'create', name, '-p', 1, '-r', 2, '--config=remote.backup.enable=true',
+                '--config=min.insync.replicas=1')  # a later mistake may keep one of its replicas down for long
     await_equal('the mirror', True, lambda: name in standby.topics())
     primary.run('topic', 'delete', name, '--yes')
 
