@@ -196,11 +196,11 @@ int64_t backups_removable_end(struct backups *backups, const struct partition *p
         target->gave_up = true;
         return INT64_MAX;
     }
-    const int64_t pause_ms = elapsed_ms(shard, target->begun_ns);
+    const int64_t pause_ms = int64_min(elapsed_ms(shard, target->begun_ns), elapsed_ms(shard, target->whole_ns));
     const int64_t wanted_ms = int64_min(int64_max(age_ms - pause_ms, POLICY_PAUSE_MIN_MS), POLICY_PAUSE_MAX_MS);
 
     /* The first copy after the change, or after an election, does not wait. */
-    if (target->begun_ns == 0 || pause_ms > age_ms || pause_ms >= wanted_ms) {
+    if (target->extent.policy != target->policy || pause_ms >= wanted_ms) {
         copy_target_queue(schedule, target);
     }
     return covered_end;

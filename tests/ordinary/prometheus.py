@@ -73,7 +73,6 @@ class Prometheus:
     def __init__(self, suite, sites):
         command([f'{ROOT}/deploy/conda_forge.sh', HOME, 'prometheus'], INSTALL_SECONDS)
         self.sites, self.port = sites, free_port()
-        self.excused = {}  # until when, by the alert's name
         generated = generated_rules('alerts')
         self.rules = [rule for rule in generated if 'alert' in rule]
         rules = [rule for rule in generated if 'record' in rule]
@@ -122,14 +121,7 @@ class Prometheus:
         return {labels['alertname'] for labels in self.alerts(site)}
 
     def ever_fired(self):
-        """The names of the alerts that have fired, except those that were excused and have not fired again."""
-        return {row['metric']['alertname'] for row in self.query('ALERTS[1d]')
-                if row['values'][-1][0] > self.excused.get(row['metric']['alertname'], 0)}
-
-    def excuse(self, name):
-        """The alert was right to fire until now. Waits until it has ended."""
-        self.await_quiet_now()
-        self.excused[name] = time.time()
+        return {row['metric']['alertname'] for row in self.query('group by (alertname) (max_over_time(ALERTS[1d]))')}
 
     def await_evaluation(self, since):
         """Until the rules have seen what all servers have reported after the time `since`."""

@@ -134,19 +134,36 @@ static void continuous_expiry_causes_few_backups(void **state)
     assert_in_range(sim_store_count(site->store, copies_of(rig, "orders", STORE_KIND_MANIFEST).text), 2, 6);
 }
 
-/* The leader of another partition may be in a rolling restart, and make its first backup only then. */
-static void the_backup_before_a_changed_retention_stays_the_newest_for_half_a_minute(void **state)
+/* The leader of another partition may be in a rolling restart, and make its first backup half a minute later. */
+static void expect_newest_backup_stays(struct rig *rig, int64_t records)
+{
+    for (int second = 0; second < 30; second++) {
+        produce(rig, 0, 1, 0);
+        sim_run_for(rig->scene.world, NS_PER_SECOND);
+    }
+    assert_true(partition_start_offset(leader_of(rig, "orders")) >= records);
+    assert_true(listed(rig, "orders").copies[0].records >= records);
+}
+
+static void the_backup_before_a_changed_retention_stays_the_newest(void **state)
+{
+    struct rig *rig = orders_with(*state, 100);
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+    expect_newest_backup_stays(rig, 100);
+}
+
+/* The log is unchanged at the change, so the backup that it has already stands for the first one. */
+static void a_backup_that_a_changed_retention_reuses_stays_the_newest_too(void **state)
 {
     struct site *site = *state;
     struct rig *rig = orders_with(site, 100);
 
+    configure(rig, CONFIG_TOPIC, "orders", "retention.bytes", "1000000000");
+    sim_run_for(site->world, 60 * NS_PER_SECOND);
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    for (int second = 0; second < 35; second++) {
-        produce(rig, 0, 1, 0);
-        sim_run_for(site->world, NS_PER_SECOND);
-    }
-    assert_true(partition_start_offset(leader_of(rig, "orders")) >= 100);
-    assert_true(listed(rig, "orders").copies[0].records >= 100);
+    sim_run_for(site->world, SETTLE_NS);
+    expect_newest_backup_stays(rig, 100);
 }
 
 static void count_aborted(void *context, int64_t producer_id, int64_t first_offset)
@@ -399,7 +416,8 @@ int main(void)
         TEST(nothing_expires_before_the_first_backup),
         TEST(a_store_that_is_down_only_delays_a_changed_retention),
         TEST(continuous_expiry_causes_few_backups),
-        TEST(the_backup_before_a_changed_retention_stays_the_newest_for_half_a_minute),
+        TEST(the_backup_before_a_changed_retention_stays_the_newest),
+        TEST(a_backup_that_a_changed_retention_reuses_stays_the_newest_too),
         TEST(a_transaction_that_commits_after_a_trim_is_restored_as_committed),
         TEST(a_transaction_that_aborts_after_a_trim_is_restored_as_aborted),
         TEST(one_backup_has_all_records_of_a_changed_retention),
