@@ -183,7 +183,7 @@ def mistakes(team):
             undo()
             team.primary.await_healthy()
     if overtakings() > before:  # a mistake has deleted records that the standby had yet to mirror
-        team.prometheus.excuse('MillraceMirrorRecordsLost')
+        team.accept_mirror_loss()
 
 
 def store_key(team):

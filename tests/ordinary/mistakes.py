@@ -63,18 +63,16 @@ def emptied_topic(team):
 def mistyped_retention(team):
     with team.workload.lock:  # after an earlier mistake, the log begins with records that the ledger has forgotten
         firsts = [team.workload.ledger.records[TRANSACTIONAL, number][0].offset for number in range(PARTITIONS)]
-    primary, made, made_ms = team.primary, time.monotonic_ns(), time.time() * 1000
+    primary, made = team.primary, time.monotonic_ns()
     primary.run('topic', 'set', TRANSACTIONAL, 'retention.ms=7', '--yes')
     wait_until('the loss', HANG_SECONDS,
                lambda: all(start > first for start, first in zip(start_offsets(primary), firsts, strict=True)))
     starts = start_offsets(primary)
 
     def undo():
-        ended_ms = time.time() * 1000  # this log is so short that the next backup may have more records
+        ended_ms = int(time.time() * 1000)  # RECORDS is no guide, because an earlier mistake may have just lowered it
         primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms')
-        copies = [copy for copy in describe(primary)['backup']['copies'] if made_ms < copy['before_ms'] < ended_ms]
-        fullest = max(copies, key=lambda copy: copy['records'])
-        expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', fullest['before_ms'], '--as', RESTORED),
+        expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', ended_ms, '--as', RESTORED),
                         lambda number, record: record.offset < starts[number] and record.stamp < made)
         await_equal('the retention of the standby', False,
                     lambda: 'retention.ms' in team.standby.run('config', 'get', 'topic', TRANSACTIONAL))

@@ -23,6 +23,7 @@ class Team:
                                                    for name in ('primary', 'standby')]
         self.prometheus = None
         self.later_topics = []  # outside the ledger: each has one record, which is its name
+        self.accepted_loss = 0  # offsets that mistakes have deleted before they were mirrored
         self.verified = 0  # both sites and the consumers are known to have the records with stamps up to this one
 
     def start_sites(self):
@@ -59,6 +60,15 @@ class Team:
         for name in self.later_topics:
             site.run_until_done('consume', name, '--exit', accepts=f'{name}\n'.__eq__)
 
+    def mirror_loss(self):
+        return self.prometheus.value('sum(millrace_mirror_lost_records)') or 0
+
+    def accept_mirror_loss(self):
+        """From now on the count is checked instead of its alert, which lacks its duration here: a partition is counted
+        twice for a moment when its leader changes."""
+        self.prometheus.await_quiet_now()
+        self.accepted_loss = self.mirror_loss()
+
     def verify(self):
         """What must hold after every event, without any command that changes something."""
         now = time.monotonic_ns()
@@ -68,6 +78,8 @@ class Team:
             site.await_quiet()
             self.compare(site)
         self.standby.run_until_done('mirror', 'status')
-        expect('false alerts', set(), self.prometheus.ever_fired() & NEVER_FIRING)
+        excused = {'MillraceMirrorRecordsLost'} if self.accepted_loss else set()
+        expect('false alerts', set(), self.prometheus.ever_fired() & NEVER_FIRING - excused)
         self.prometheus.await_quiet(ended)
+        await_equal('records that the mirrors have lost', 0, lambda: max(0, self.mirror_loss() - self.accepted_loss))
         self.verified = now
