@@ -102,16 +102,16 @@ bool partition_log_truncation_meets_damage(const struct partition_log *log, int6
     return offset > log->log_start && range != NULL && range->from < offset;
 }
 
-bool log_damage_ends_at(const struct partition_log *log, int64_t offset)
+bool log_damage_precedes(const struct partition_log *log, int64_t offset_min, int64_t offset)
 {
-    const struct damaged_range *range = offset > 0 ? log_damage_from(log, offset - 1) : NULL;
+    const struct damaged_range *range = offset > offset_min ? log_damage_from(log, offset - 1) : NULL;
 
     return range != NULL && range->from < offset;
 }
 
 bool partition_log_guesses_epoch_start(const struct partition_log *log, int64_t offset)
 {
-    return log->integrity.guessed_epoch && offset > log->log_start && log_damage_ends_at(log, offset);
+    return log->integrity.guessed_epoch && log_damage_precedes(log, log->log_start, offset);
 }
 
 bool partition_log_doubts_producers(const struct partition_log *log)

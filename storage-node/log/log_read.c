@@ -682,15 +682,6 @@ static enum status segment_seek_search(struct log_files *files, struct segment *
     return status;
 }
 
-/* Whether the record before `offset` is damaged, so that a search by time from `offset_min` on may have passed its
- * result. Earlier damage is taken to be older than the intact records that the search has rejected since. */
-static bool log_damage_precedes(const struct partition_log *log, int64_t offset_min, int64_t offset)
-{
-    const struct damaged_range *range = offset > offset_min ? log_damage_from(log, offset - 1) : NULL;
-
-    return range != NULL && range->from < offset;
-}
-
 /* Whether a walk from `position` over the offsets [from, to) has left batches out, one of which may be its result. */
 static bool walk_passed_damage(const struct segment *segment, uint32_t position, int64_t from, int64_t to)
 {
@@ -739,6 +730,8 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
             return STATUS_CORRUPT;
         }
         if (status == STATUS_OK) {
+            /* Damage just before the batch may hide the result. Earlier damage is taken to be older than the intact
+             * records that the search has rejected since. */
             return log_damage_precedes(log, search.offset_min, place.base_offset)
                        ? STATUS_CORRUPT
                        : slice_of_batch(log, segment, &place, slice);

@@ -445,6 +445,11 @@ size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int
     return looked;
 }
 
+static bool producer_has_had_transaction(const struct producer *producer)
+{
+    return producer->txn_first_offset != OFFSET_NONE || producer->coordinator_epoch >= 0;
+}
+
 /* Returns whether anything is left of the producer. The markers that abort copied transactions have no coordinator
  * epoch, so they count as copied although they lie above `copied_end`. */
 static bool producer_forget_copied(struct producer *producer, int64_t copied_end)
@@ -459,7 +464,7 @@ static bool producer_forget_copied(struct producer *producer, int64_t copied_end
     if (producer->last_marker < copied_end) {
         producer->coordinator_epoch = -1;
     }
-    return producer->batch_count > 0 || producer->txn_first_offset != OFFSET_NONE || producer->coordinator_epoch >= 0;
+    return producer->batch_count > 0 || producer_has_had_transaction(producer);
 }
 
 void producer_state_forget_idempotent(struct producer_state *state)
@@ -469,7 +474,7 @@ void producer_state_forget_idempotent(struct producer_state *state)
 
     ASSERT(state->undo_count == 0);
     while ((producer = map_next(&state->producers, &at)) != NULL) {
-        if (producer->txn_first_offset == OFFSET_NONE && producer->coordinator_epoch < 0) {
+        if (!producer_has_had_transaction(producer)) {
             producer_remove(state, producer);
             at--; /* removal moves later entries back over the hole */
         }

@@ -188,7 +188,7 @@ void log_note_epoch(struct partition_log *log, const struct batch_header *header
          epoch_cache_of(&log->epochs, batch_last_offset(header)) != epoch) &&
         epoch_cache_start(&log->epochs, epoch, header->base_offset)) {
         log_mark_dirty(log, DIRTY_EPOCHS);
-        log->integrity.guessed_epoch |= log_damage_ends_at(log, header->base_offset);
+        log->integrity.guessed_epoch |= log_damage_precedes(log, 0, header->base_offset);
     }
 }
 
