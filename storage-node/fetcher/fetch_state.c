@@ -153,6 +153,7 @@ static void fetch_state_set_cut(struct fetch_state *follow, struct replica_cut c
 {
     follow->inner_start = 0;
     follow->cannot_write = false; /* the leader may have deleted the records that did not fit */
+    follow->takeover.active = false;
     follow->cut = cut;
     follow->fetcher->must_restart |= cut.restart && follow->sent_offset > cut.offset;
 }

@@ -175,11 +175,12 @@ static bool subscription_is_ineligible(const struct fetch_subscription *subscrip
 }
 
 /* Passes a follower's position to the partition. Returns false if this node's metadata does not list it as a replica.
+ * `takes_over`: the follower's log diverges, and the position is the end of the part that matches.
  *
  * A position can wait a long time for this node's metadata, and the follower may have sent a newer one in another
  * session by then. The older one must not replace it: after a power cut of the follower nothing closes the older
  * connection, and the follower does not repeat its position for an idle partition. */
-static bool update_follower_state(struct followed *followed)
+static bool update_follower_state(struct followed *followed, bool takes_over)
 {
     const struct fetch_subscription *subscription = followed->subscription;
 
@@ -193,7 +194,7 @@ static bool update_follower_state(struct followed *followed)
                                              .unable = followed->position.cannot_write || followed->position.repairs,
                                              .ineligible = subscription_is_ineligible(subscription),
                                              .last_epoch = followed->position.last_fetched_epoch,
-                                             .takes_over = followed->position.matched_end >= 0,
+                                             .takes_over = takes_over,
                                              .source = subscription};
 
         if (subscription_is_follower(subscription) && followed_latest(followed->partition, state.id) != followed) {
@@ -220,11 +221,11 @@ static void followed_accept_position(struct followed *followed)
 
     followed->applied = false;
     if (!followed_wants_producers(followed) && partition_fetch_check(&read, &result) == READ_OK) {
-        (void)update_follower_state(followed);
+        (void)update_follower_state(followed, false);
     } else if (result.required_end >= 0 && position->matched_end >= result.required_end &&
                position->matched_end <= result.diverging_end && position->matched_end <= position->durable_end) {
         position->durable_end = position->matched_end;
-        (void)update_follower_state(followed);
+        (void)update_follower_state(followed, true);
     }
     followed_mark_ready(followed);
 }
@@ -497,7 +498,7 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
         partition_fetch_producers(&read, result);
         return true;
     }
-    if (!update_follower_state(followed)) {
+    if (!update_follower_state(followed, false)) {
         return false; /* wait until this node's metadata lists the replica */
     }
     if (read.isolation == READ_REPLICA && position->repairs && followed->applied) {
