@@ -240,6 +240,9 @@ void coordinator_load(struct coordinator *coordinator)
         partition_read_wait(coordinator->set->env, &coordinator->cold, load_waited, coordinator);
     } else if (status == STATUS_OK && slice.file != NULL) {
         load_submit(coordinator, &slice);
+    } else if (status == STATUS_OK && partition->high_watermark < coordinator->load_end) {
+        /* Compaction has removed the records up to a high watermark that has not recovered from an election yet. */
+        coordinator_watch(coordinator, partition->high_watermark);
     } else {
         /* The read failed or committed records are missing. A replica that has lost records soon loses the
          * leadership. */
