@@ -711,6 +711,9 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         follow->caught_up = !follow->cannot_write &&
                             (result->joining || partition_log_end_offset(partition->log) >= result->high_watermark);
         partition_log_set_behind(partition->log, fetch_state_is_behind(follow));
+        if (follow->caught_up && !fetch_state_is_in_sync(follow)) {
+            partition_log_expect_light_writes(partition->log);
+        }
         partition_follow(partition, result->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
             fetch_state_move_start(follow);

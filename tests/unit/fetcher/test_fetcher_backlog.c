@@ -2,6 +2,7 @@
 #include "tests/unit/fetcher/scripted_leader.h"
 
 #include "common/base/threshold.h"
+#include "common/env/disk_queue.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "storage-node/log/log_state.h"
 
@@ -57,17 +58,46 @@ static void a_new_leader_ends_the_pause(void **state)
     assert_int_equal(follow->state, FETCH_STATE_IDLE);
 }
 
-/* The syncs of a backlog must not take the turns of those that an acknowledgement waits for. */
-static void a_replica_is_behind_until_commits_wait_for_it(void **state)
+static void leave_isr(void)
 {
     struct partition_role role = role_under(LEADER_ID, EPOCH);
-    struct buffer records = {0};
 
-    (void)state;
     role.isr = &MEMBERS[1];
     role.isr_count = 2;
     role.partition_epoch++;
     partition_set_role(follower(), &role);
+}
+
+/* Otherwise the first replica to join the ISR would find the backlog of all others in the disk's queue. */
+static void a_replica_that_has_caught_up_counts_as_a_light_writer(void **state)
+{
+    struct env *env = follower()->set->env;
+    struct buffer records = {0};
+
+    (void)state;
+    env_add_disk_queue(env, replica_drive(0), env);
+    const struct disk_queue *queue = env_disk_queue(env, replica_drive(0));
+
+    leave_isr();
+    for (int64_t end = 100; end <= 200; end += 100) {
+        assert_false(disk_queue_is_shared(queue, DISK_CLASS_CATCH_UP, env_now_ns(env)));
+        buffer_clear(&records);
+        add_batch(&records, end - 100, EPOCH, 100);
+        tell(&(struct told){.high_watermark = 200, .records = buffer_bytes(&records)});
+        while (take()) {
+        }
+    }
+    assert_true(disk_queue_is_shared(queue, DISK_CLASS_CATCH_UP, env_now_ns(env)));
+    buffer_deinit(&records);
+}
+
+/* The syncs of a backlog must not take the turns of those that an acknowledgement waits for. */
+static void a_replica_is_behind_until_commits_wait_for_it(void **state)
+{
+    struct buffer records = {0};
+
+    (void)state;
+    leave_isr();
     add_batch(&records, 0, EPOCH, 100);
     follower()->log->wal.heavy_until_ns = UINT64_MAX; /* as after a large response */
     tell(&(struct told){.high_watermark = 100, .records = buffer_bytes(&records)});
@@ -90,6 +120,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_a_partition_with_large_responses_pauses, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_new_leader_ends_the_pause, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(a_replica_that_has_caught_up_counts_as_a_light_writer, setup_follower,
+                                        teardown_follower),
         cmocka_unit_test_setup_teardown(a_replica_is_behind_until_commits_wait_for_it, setup_follower,
                                         teardown_follower),
     };
