@@ -14,4 +14,14 @@ static inline int64_t int64_max(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
+static inline uint64_t uint64_min(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t uint64_max(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 #endif

@@ -2,6 +2,7 @@
 #include "common/env/disk_estimate.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/env/env.h"
 
 #include <stdatomic.h>
@@ -20,11 +21,6 @@
  * by half of the difference. */
 #define LATENCY_RISE 16
 
-static uint64_t at_most(uint64_t value, uint64_t limit)
-{
-    return value < limit ? value : limit;
-}
-
 /* Another loop's clock may be ahead of the caller's. */
 static uint64_t since(uint64_t earlier_ns, uint64_t now_ns)
 {
@@ -42,7 +38,7 @@ static void note_latency(struct disk_estimate *estimate, struct disk_sample samp
     } else if (sample_ns < latency_ns) {
         estimate->latency_ns = latency_ns - ((latency_ns - sample_ns) / 2);
     } else if (sample.kind == DISK_SAMPLE_FREE) {
-        const uint64_t rise_ns = at_most(sample_ns - latency_ns, QUEUED_LATENCIES * latency_ns) / LATENCY_RISE;
+        const uint64_t rise_ns = uint64_min(sample_ns - latency_ns, QUEUED_LATENCIES * latency_ns) / LATENCY_RISE;
 
         estimate->latency_ns = latency_ns + (rise_ns * (sample.covers_ns > 0 ? 4 : 1));
     }
@@ -51,7 +47,7 @@ static void note_latency(struct disk_estimate *estimate, struct disk_sample samp
 /* Operations that overlap count once, and a long one covers the gaps between those that have ended before it. */
 static void busy_time_add(struct disk_busy_time *busy, uint64_t took_ns, uint64_t now_ns)
 {
-    const uint64_t total_ns = busy->total_ns + at_most(took_ns, since(busy->counted_until_ns, now_ns));
+    const uint64_t total_ns = busy->total_ns + uint64_min(took_ns, since(busy->counted_until_ns, now_ns));
 
     busy->counted_until_ns = now_ns;
     busy->total_ns = total_ns > took_ns ? total_ns : took_ns;
@@ -62,20 +58,20 @@ static uint64_t busy_time_take(struct disk_busy_time *busy, uint64_t elapsed_ns)
 {
     const uint64_t total_ns = busy->total_ns;
 
-    busy->total_ns = at_most(since(elapsed_ns, total_ns), PERIOD_NS);
+    busy->total_ns = uint64_min(since(elapsed_ns, total_ns), PERIOD_NS);
     return total_ns;
 }
 
 static void end_period(struct disk_estimate *estimate, uint64_t elapsed_ns)
 {
-    const uint64_t saturated_ns = at_most(busy_time_take(&estimate->saturated, elapsed_ns), elapsed_ns);
+    const uint64_t saturated_ns = uint64_min(busy_time_take(&estimate->saturated, elapsed_ns), elapsed_ns);
     const uint64_t backlogged_ns = atomic_exchange(&estimate->backlogged.total_ns, 0);
     const bool at_limit = backlogged_ns >= elapsed_ns / 2;
     const uint64_t longest_ns = atomic_exchange(&estimate->longest_ns, 0);
     const uint64_t taken_ns = longest_ns > elapsed_ns ? longest_ns : elapsed_ns;
     const uint64_t rate = atomic_exchange(&estimate->bytes, 0) * 1000 / (taken_ns / NS_PER_MS);
     const uint64_t known = estimate->bytes_per_second;
-    const uint64_t weight = at_most(elapsed_ns / PERIOD_NS, PERIODS);
+    const uint64_t weight = uint64_min(elapsed_ns / PERIOD_NS, PERIODS);
 
     estimate->saturation_percent =
         (uint32_t)(((estimate->saturation_percent * (PERIODS - weight)) + (saturated_ns * 100 / elapsed_ns * weight)) /
@@ -103,12 +99,13 @@ void disk_estimate_note(struct disk_estimate *estimate, struct disk_sample sampl
         const uint64_t covered_ns = sample.covers_ns > sample.took_ns ? sample.covers_ns : sample.took_ns;
 
         /* The machine may have been paused. */
-        busy_time_add(&estimate->saturated, at_most(covered_ns, 2 * PERIOD_NS), now_ns);
+        busy_time_add(&estimate->saturated, uint64_min(covered_ns, 2 * PERIOD_NS), now_ns);
+        estimate->queued_until_ns = now_ns + uint64_min(sample.took_ns, PERIOD_NS);
     }
     if (sample.kind == DISK_SAMPLE_BACKLOG && sample.bytes > 0) {
         busy_time_add(&estimate->backlogged, sample.took_ns, now_ns);
         estimate->backlog_ns = (uint64_t)((double)sample.took_ns * (double)sample.backlog / (double)sample.bytes);
-        estimate->backlog_until_ns = now_ns + (PERIOD_NS / 2) + at_most(2 * sample.took_ns, PERIODS * PERIOD_NS);
+        estimate->backlog_until_ns = now_ns + (PERIOD_NS / 2) + uint64_min(2 * sample.took_ns, PERIODS * PERIOD_NS);
     }
     if (sample.bytes > 0 && sample.took_ns > estimate->longest_ns) {
         estimate->longest_ns = sample.took_ns;

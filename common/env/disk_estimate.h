@@ -17,6 +17,7 @@ struct disk_estimate {
     _Atomic uint64_t bytes_per_second;   /* the most that it has sustained, or what it delivers under a backlog */
     _Atomic uint32_t saturation_percent; /* of the last seconds, in which writes waited far longer than the latency */
     _Atomic uint64_t slow_until_ns;      /* until then: a recent durable write could have stalled a loop */
+    _Atomic uint64_t queued_until_ns;    /* until then: a write has just waited far longer than the latency */
     /* The remaining members are private. */
     _Atomic uint64_t backlog_ns;
     _Atomic uint64_t backlog_until_ns;

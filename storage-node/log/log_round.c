@@ -13,6 +13,7 @@
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "storage-node/log/segment/round_work.h"
 
@@ -79,11 +80,6 @@ struct lap_limits {
     uint64_t window; /* in flight */
     uint32_t slice;  /* a power of two, as the page cache's folios are; 0: a segment's bytes need not be divided */
 };
-
-static uint64_t at_most(uint64_t value, uint64_t limit)
-{
-    return value < limit ? value : limit;
-}
 
 struct disk_queue *log_disk_queue(const struct partition_log *log)
 {
@@ -239,7 +235,7 @@ static bool round_gathers(struct log_round *round)
         if (log->member.passes == 0 && log->member.expected > 0) {
             const uint64_t dirty = log_dirty_bytes(log, &first);
 
-            bytes += at_most(dirty, log->member.expected);
+            bytes += uint64_min(dirty, log->member.expected);
             expected += log->member.expected;
             writing = writing || (dirty < log->member.expected && log_unwritten_bytes(log) > 0);
         }
@@ -248,7 +244,7 @@ static bool round_gathers(struct log_round *round)
     if (bytes > gathering->bytes) {
         gathering->bytes = bytes;
         gathering->until_ns =
-            at_most(now_ns + (round->pace->round_ns[round->class] / 2), gathering->began_ns + GATHER_MAX_NS);
+            uint64_min(now_ns + (round->pace->round_ns[round->class] / 2), gathering->began_ns + GATHER_MAX_NS);
     }
     if (now_ns >= gathering->until_ns || (bytes >= expected - (expected / 8) && !writing)) {
         *gathering = (struct gathering){0};
@@ -300,7 +296,7 @@ static void round_release(struct log_round *round, uint64_t room)
         if ((gathers && log->member.passes == 0) || !member_advance(round, &log->member, pending, room)) {
             continue;
         }
-        room -= at_most(pending, room);
+        room -= uint64_min(pending, room);
         log_round_leave(log);
         struct env_job *job = log_sync_create(log, &plain);
 
@@ -335,7 +331,7 @@ static void slice_note_written(const struct round_slice *slice)
     if (segment->base_offset == slice->base_offset && end <= segment->size && segment->size - end < segment->dirty) {
         segment->dirty = segment->size - end;
     }
-    log->member.left -= at_most(slice->size, log->member.left);
+    log->member.left -= uint64_min(slice->size, log->member.left);
     if (slice->status != STATUS_OK) {
         log_fail(log, STATUS_IO);
     }
@@ -540,7 +536,7 @@ void log_round_note_sync(struct partition_log *log, uint64_t bytes, uint64_t beg
     if (in_round) {
         log->offload.pace->round_ns[log_class(log)] = now_ns - member->joined_ns;
     }
-    *member = (struct log_member){.expected = expects ? (uint32_t)at_most(member->bytes + late, EXPECTED_MAX) : 0,
+    *member = (struct log_member){.expected = expects ? (uint32_t)uint64_min(member->bytes + late, EXPECTED_MAX) : 0,
                                   .floods = member->bytes >= FLOOD_BYTES && !log->sync.behind};
     if (in_round && log_class(log) == DISK_CLASS_COMMIT) {
         disk_queue_note_commit(log_disk_queue(log), now_ns);

@@ -95,7 +95,9 @@ bool log_is_heavy(const struct partition_log *log)
 static void log_weigh_write(struct partition_log *log, const struct bytes *parts, size_t count, uint32_t size)
 {
     struct disk_queue *queue = log_disk_queue(log);
+    struct disk_pace *pace = log->offload.pace;
     const uint64_t now_ns = env_now_ns(log->env);
+    const bool live = log->config.durability == DURABILITY_FSYNC && size < LARGE_BYTES && !log->sync.behind;
 
     log->wal.waiting = log->sync.durable_end < log->written_end ? log->wal.waiting : 0;
     for (size_t i = 0; i < count; i++) {
@@ -104,20 +106,31 @@ static void log_weigh_write(struct partition_log *log, const struct bytes *parts
     if (log->wal.waiting >= LOG_HEAVY_BYTES) {
         log->wal.heavy_until_ns = UINT64_MAX;
     }
-    if (queue != NULL && log->config.durability == DURABILITY_FSYNC && size < LARGE_BYTES && !log_is_heavy(log) &&
-        !log->sync.behind) {
+    if (queue != NULL && live && !log_is_heavy(log)) {
         disk_queue_note_light_write(queue, now_ns);
     }
-    if (log->offload.pace != NULL) {
-        disk_load_note_bytes(&log->offload.pace->load, (struct disk_bytes){size, size}, now_ns);
+    if (queue != NULL && pace != NULL && live) {
+        /* With replicas, a part of the producer's window waits for the other disks. */
+        const bool queued = log->wal.waiting >= LOG_HEAVY_BYTES ||
+                            (log_is_heavy(log) && now_ns < disk_queue_estimate(queue)->queued_until_ns);
+
+        wal_gate_note(&pace->gate, size, queued, now_ns);
     }
+    if (pace != NULL) {
+        disk_load_note_bytes(&pace->load, (struct disk_bytes){size, size}, now_ns);
+    }
+}
+
+static bool log_writes_once(const struct partition_log *log)
+{
+    return log_is_heavy(log) && (log->sync.behind || log->offload.pace == NULL || log->offload.pace->gate.closed);
 }
 
 /* Whether the write may go to the write-ahead log. Creates the permit for later writes, if that is missing. */
 static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
-        size >= LARGE_BYTES || log_is_heavy(log) || log->sync.settled_end < log_active(log)->base_offset ||
+        size >= LARGE_BYTES || log_writes_once(log) || log->sync.settled_end < log_active(log)->base_offset ||
         !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }

@@ -30,18 +30,16 @@ struct write_paths {
 
 static enum path path_of(const struct partition_log *log)
 {
-    const bool busy = log->wal.heavy_until_ns == UINT64_MAX;
-
+    if (wal_client_waits(&log->wal.client)) {
+        if (log->wal.direct_end <= log->sync.durable_end) {
+            return PATH_LOGGED;
+        }
+        return log->wal.direct_end < log->written_end ? PATH_ENTERING : PATH_LEAVING;
+    }
     if (log->member.round != NULL) {
         return log->member.passes == 0 ? PATH_GATHERING : PATH_SLICES;
     }
-    if (!wal_client_waits(&log->wal.client)) {
-        return log->member.joined_ns != 0 && log->sync.job != NULL ? PATH_DIRECT : PATH_NONE;
-    }
-    if (log->wal.direct_end <= log->sync.durable_end) {
-        return PATH_LOGGED;
-    }
-    return log->wal.direct_end < log->written_end ? PATH_ENTERING : busy ? PATH_LEAVING : PATH_NONE;
+    return log->member.joined_ns != 0 && log->sync.job != NULL ? PATH_DIRECT : PATH_NONE;
 }
 
 static bool node_is_on(const struct node *node, enum path wanted)
@@ -90,6 +88,7 @@ static void write_paths_shape(struct scene *scene, void *state)
     (void)scene;
     (void)state;
     thresholds_shrink("wal.busy_bytes");
+    thresholds_shrink("wal.gate_ms");
     thresholds_shrink("wal.hold_ms");
     thresholds_shrink("disk_queue.slice_bytes");
 }

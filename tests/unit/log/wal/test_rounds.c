@@ -111,20 +111,39 @@ static uint64_t send_window(struct wal_world *node)
     return node->world->faults.syncs - before;
 }
 
+/* The five requests of a producer arrive at once, and the disk takes `ms` for them. */
+static void send_burst(struct wal_world *node, int64_t ms)
+{
+    for (int i = 0; i < 5; i++) {
+        append_to_all(node, BATCH);
+    }
+    wal_world_wait(node, ms);
+    wal_world_work(node);
+    assert_all_acknowledged(node);
+}
+
 /* The partitions have left the write-ahead log, and have had a round of five requests that took 10 ms. */
 static struct wal_world *start_flood(size_t count)
 {
-    struct wal_world *node = start(count);
+    struct wal_world *node = start_with(count, 1 << 30);
 
-    for (int i = 0; i < 10; i++) {
-        append_to_all(node, BATCH);
-        if (i % 5 == 4) {
-            wal_world_wait(node, 10);
-            wal_world_work(node);
-        }
-    }
-    assert_all_acknowledged(node);
+    send_burst(node, 200);
+    send_burst(node, 10);
+    send_burst(node, 10);
+    assert_true(pace.gate.closed);
     return node;
+}
+
+static void one_stall_leaves_partitions_in_the_write_ahead_log(void **state)
+{
+    struct wal_world *node = start(2);
+
+    (void)state;
+    send_burst(node, 50);
+    (void)send_window(node);
+    assert_all_acknowledged(node);
+    assert_int_equal(node->counts.entries, 10 * node->count);
+    finish(node);
 }
 
 static void a_producers_window_shares_one_sync_of_each_segment(void **state)
@@ -207,14 +226,10 @@ static size_t workers_for_a_window(struct wal_world *node)
 
 static void syncs_share_a_worker_only_while_they_share_a_commit(void **state)
 {
-    struct wal_world *node = start_with(6, 1 << 30);
+    struct wal_world *node = start_flood(6);
     size_t chains = 0;
 
     (void)state;
-    (void)send_window(node);
-    append_to_all(node, LARGE);
-    wal_world_work(node);
-    wal_world_wait(node, 1);
     for (int i = 0; i < 3; i++) {
         (void)workers_for_a_window(node);
     }
@@ -492,6 +507,7 @@ static void a_sliced_write_equals_a_whole_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_stall_leaves_partitions_in_the_write_ahead_log),
         cmocka_unit_test(a_producers_window_shares_one_sync_of_each_segment),
         cmocka_unit_test(a_window_that_stays_incomplete_is_synced_soon),
         cmocka_unit_test(a_partition_returns_to_the_write_ahead_log_after_a_flood),
