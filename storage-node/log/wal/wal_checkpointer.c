@@ -232,7 +232,12 @@ static void checkpoint_switched(struct env_message *message)
         return;
     }
     wal->options.counts->checkpoints += idle ? 0 : 1;
-    checkpointer->salt = idle || atomic_load(&group->pause) != STATUS_OK || !wal->enabled ? 0 : wal_random(wal);
+    checkpointer->used_ns = idle ? checkpointer->used_ns : checkpointer->began_ns;
+    /* Checkpoints can follow each other at once, and a new file has slower frames until it has grown. */
+    const bool needed =
+        checkpointer->file.file != NULL && checkpointer->began_ns - checkpointer->used_ns <= CHECKPOINT_INTERVAL_NS / 2;
+
+    checkpointer->salt = needed && atomic_load(&group->pause) == STATUS_OK && wal->enabled ? wal_random(wal) : 0;
     checkpointer->state = CHECKPOINT_SYNCING;
     wal_schedule(wal); /* a reason to hurry may have come up during the switch */
     visit_loops(group, collect_pins, checkpoint_continue);

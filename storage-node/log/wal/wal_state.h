@@ -83,6 +83,7 @@ struct wal_checkpointer {
     bool due;
     uint64_t salt;        /* for the file's next use; 0: remove it */
     uint64_t began_ns;    /* of env_now_ns; stays until the next checkpoint */
+    uint64_t used_ns;     /* `began_ns` of the last checkpoint whose file had frames */
     uint64_t deadline_ns; /* what is left then is synced with the file system */
     enum status status;
     bool foreign_error;

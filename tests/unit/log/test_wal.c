@@ -283,6 +283,21 @@ static void an_idle_log_removes_its_files(void **state)
     finish(node);
 }
 
+static void a_short_pause_removes_no_file(void **state)
+{
+    struct wal_world *node = start(1, 1 << 20, (uint64_t)4 * WAL_BLOCK);
+
+    (void)state;
+    append_rounds(node, 1);
+    pass_time(node, CHECKPOINT_MS - 1000);
+    append_rounds(node, 5); /* the last one fills the second file */
+    assert_int_equal(node->counts.checkpoints, 2);
+    pass_time(node, 2000);
+    assert_int_equal(wal_files(node), 2);
+    append_rounds(node, 2);
+    finish(node);
+}
+
 static void a_clean_shutdown_leaves_no_file(void **state)
 {
     struct wal_world *node = start(3, 1 << 20, (uint64_t)4 * WAL_BLOCK);
@@ -782,6 +797,7 @@ int main(void)
         cmocka_unit_test(a_checkpoint_that_learns_of_a_lost_write_keeps_the_files),
         cmocka_unit_test(two_files_take_turns),
         cmocka_unit_test(an_idle_log_removes_its_files),
+        cmocka_unit_test(a_short_pause_removes_no_file),
         cmocka_unit_test(a_clean_shutdown_leaves_no_file),
         cmocka_unit_test(files_of_a_killed_process_are_replayed),
         cmocka_unit_test(it_is_not_used_where_the_sync_of_a_file_system_is_not_known_to_work),
