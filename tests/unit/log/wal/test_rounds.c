@@ -235,14 +235,14 @@ static void syncs_share_a_worker_only_while_they_share_a_commit(void **state)
     }
     assert_int_equal(workers_for_a_window(node), 1);
     node->world->faults.sync_ns = NS_PER_MS;
-    for (int i = 0; i < 26; i++) {
-        const unsigned before = pace.broken_chains;
-        const size_t workers = workers_for_a_window(node);
-
-        assert_true(before <= 8 || workers > 1);
-        chains += pace.broken_chains > before ? 1 : 0;
+    for (int i = 0; i < 40; i++) {
+        chains += workers_for_a_window(node) == 1 ? 1 : 0;
     }
-    assert_in_range(chains, 3, 10);
+    assert_int_equal(chains, 4);
+    node->world->faults.sync_ns = 0;
+    pace.unchained_rounds = 0;
+    assert_int_equal(workers_for_a_window(node), 1);
+    assert_int_equal(pace.unchained_next, 0);
     finish(node);
 }
 
