@@ -126,7 +126,7 @@ MUST_USE enum append_verdict partition_log_append_own(struct partition_log *log,
 void partition_log_set_drive(struct partition_log *log, uint16_t drive);
 /* `behind`: this is a follower's log that is catching up, so no acknowledgement waits for its syncs. */
 void partition_log_set_behind(struct partition_log *log, bool behind);
-/* Acknowledgements will soon wait for this log, so bulk work on its disk keeps to its window for a while. */
+/* This follower's log is about to join the ISR. If it has recent records, bulk work keeps to its window for a while. */
 void partition_log_expect_light_writes(const struct partition_log *log);
 /* `wide`: the log's last write came in a request for many logs, whose small syncs must not delay those of others. */
 void partition_log_set_wide(struct partition_log *log, bool wide);

@@ -1,6 +1,7 @@
 /* Which partitions pause while their log directory has a backlog of unsynced records. */
 #include "tests/unit/fetcher/scripted_leader.h"
 
+#include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk_queue.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
@@ -9,9 +10,14 @@
 /* Of other partitions. With the fixture's limits, the fetchers themselves would pause at 40,000 bytes. */
 #define BACKLOG 30000
 #define LARGE_RESPONSE_BYTES 1000
+/* The fixture's wall clock begins at one second. */
+#define LIVE_RECORD_MS 100
 
-static int64_t small_responses_are_large(const char *name, int64_t usual, int64_t least UNUSED, int64_t most UNUSED)
+static int64_t small_thresholds(const char *name, int64_t usual, int64_t least UNUSED, int64_t most UNUSED)
 {
+    if (strcmp(name, "log.live_record_ms") == 0) {
+        return LIVE_RECORD_MS;
+    }
     return strcmp(name, "fetcher.pipeline_bytes") == 0 ? LARGE_RESPONSE_BYTES : usual;
 }
 
@@ -71,24 +77,30 @@ static void leave_isr(void)
 /* Otherwise the first replica to join the ISR would find the backlog of all others in the disk's queue. */
 static void a_replica_that_has_caught_up_counts_as_a_light_writer(void **state)
 {
+    static const struct {
+        int64_t age_ms;
+        int64_t high_watermark; /* each response has 100 records */
+        bool shared;
+    } responses[] = {{9 * LIVE_RECORD_MS, 100, false}, {0, 300, false}, {0, 300, true}};
     struct env *env = follower()->set->env;
-    struct buffer records = {0};
 
     (void)state;
     env_add_disk_queue(env, replica_drive(0), env);
     const struct disk_queue *queue = env_disk_queue(env, replica_drive(0));
 
     leave_isr();
-    for (int64_t end = 100; end <= 200; end += 100) {
-        assert_false(disk_queue_is_shared(queue, DISK_CLASS_CATCH_UP, env_now_ns(env)));
-        buffer_clear(&records);
-        add_batch(&records, end - 100, EPOCH, 100);
-        tell(&(struct told){.high_watermark = 200, .records = buffer_bytes(&records)});
+    for (size_t i = 0; i < ARRAY_COUNT(responses); i++) {
+        const struct space batch = batch_make(&(struct batch_recipe){
+            .records = 100, .value_size = 50, .timestamp = env_wall_ms(env) - responses[i].age_ms});
+
+        batch_assign(batch, (int64_t)i * 100, EPOCH);
+        tell(&(struct told){.high_watermark = responses[i].high_watermark,
+                            .records = bytes_of(batch.data, batch.size)});
+        memory_free(batch.data);
         while (take()) {
         }
+        assert_int_equal(disk_queue_is_shared(queue, DISK_CLASS_CATCH_UP, env_now_ns(env)), responses[i].shared);
     }
-    assert_true(disk_queue_is_shared(queue, DISK_CLASS_CATCH_UP, env_now_ns(env)));
-    buffer_deinit(&records);
 }
 
 /* The syncs of a backlog must not take the turns of those that an acknowledgement waits for. */
@@ -126,6 +138,6 @@ int main(void)
                                         teardown_follower),
     };
 
-    threshold_source = small_responses_are_large;
+    threshold_source = small_thresholds;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
