@@ -19,6 +19,7 @@ WIDE_PARTITIONS, BACKLOG_PARTITIONS = 600, 6
 WAL_GROWN_BYTES, WAL_GROWTH_S = 240 << 20, 3  # by default it has two files of up to 128 MiB
 # A topic serves many trials, because creating one takes long on a slow disk. These bound the emulator's memory.
 TOPIC_BYTES_MAX, PARTITION_BYTES_MAX, BACKLOG_MB_MAX = 450e6, 2e6, 400
+CACHED_TAIL_BYTES = 1 << 16  # an append to an uncached page would have to read it
 RAMP_SHARE = 0.2  # of a trial's length precedes it, and is not counted
 LIGHT_WRITER_S = 2  # for so long after a small write a node slows large ones down, to protect the next
 PORTS, TOPIC_NUMBERS = itertools.count(20000), itertools.count()  # the network namespace is ours alone
@@ -198,6 +199,11 @@ class Cluster:
         # A node removes a write-ahead log that it has not used for a while.
         self.write_lightly(self.pulse)
         sync(self.data)
+        # Otherwise later sides would get memory that a virtual machine has not touched yet, which is much slower.
+        for path in (path for topic in self.topics.values() for path in self.data.glob(f'*/{topic.name}-*/*.log')):
+            if (size := path.stat().st_size) > CACHED_TAIL_BYTES:
+                with path.open('rb') as file:
+                    os.posix_fadvise(file.fileno(), 0, size - CACHED_TAIL_BYTES, os.POSIX_FADV_DONTNEED)
 
     def counters(self) -> tuple[float, float, int, int]:
         """After a sync, so that a build gains nothing by leaving its writes in the page cache."""
@@ -267,6 +273,9 @@ class CatchUp(NamedTuple):
         client, topic = cluster.client, cluster.backlog
         if FOLLOWER not in cluster.processes:
             cluster.start_follower()
+        # A virtual machine may empty its page cache, and the leader would then read from the follower's disk.
+        for path in (cluster.data / f'node-{LEADER}').glob(f'{topic.name}-*/*.log'):
+            path.read_bytes()
         before = cluster.counters()
         client.reassign(topic, [LEADER, FOLLOWER])
         cluster.wait_until('the catch-up', lambda: client.is_in_sync(topic, 2))
