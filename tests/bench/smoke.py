@@ -78,7 +78,7 @@ def check_redraw(directory):
     table = subprocess.run([sys.executable, "-B", script, "--redraw", results, "--output", stem],
                            stdout=subprocess.PIPE, text=True, check=True).stdout
     check("the table has the medians, and the range of their ratio",
-          "| produce | 200 MB/s* | 100 MB/s* | 2 [0.5 - 8] | 200 | 100 | 2 [0.5 - 8] |\n" in table)
+          "| produce | 200 MB/s* | 100 MB/s* | 2 [0.455 - 8.8] | 200 | 100 | 2 [0.455 - 8.8] |\n" in table)
     check("a Kafka that lacks processors has no figure", table.count("ms | not measurable here |  |") == 2)
     svg = ElementTree.parse(stem + ".svg").getroot()
     labels = [text.text for text in svg.findall("{*}text")]

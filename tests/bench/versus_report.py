@@ -23,6 +23,8 @@ REPLICATION_NOTE = "Kafka is designed to rely on replication instead of syncs."
 IDLE_SHARE_MIN = 0.15
 # A tool that uses so many cores has a thread that is nearly always busy.
 TOOL_CORES_MAX = 0.9
+# The rounds of one run share a JVM and the machine's state, so runs differ by this factor more than rounds do.
+RUN_SPREAD = 1.1
 
 # The chart has its own background, because an image cannot know the colour of the page around it.
 STYLE = """text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-size:18px}.title,.head{font-weight:600}
@@ -66,10 +68,10 @@ def lacks_processors(results, workload, setup):
 
 
 def ratio(workload, pair, measure):
-    """Millrace's median over Kafka's, and the lowest and highest ratio of any two of their rounds."""
+    """Millrace's median over Kafka's, and the range in which another run's ratio is to be expected."""
     ours, theirs = (values_of(workload, setup, measure) for setup in pair)
     return (f"{number(statistics.median(ours) / statistics.median(theirs))} "
-            f"[{number(min(ours) / max(theirs))} - {number(max(ours) / min(theirs))}]")
+            f"[{number(min(ours) / max(theirs) / RUN_SPREAD)} - {number(max(ours) / min(theirs) * RUN_SPREAD)}]")
 
 
 def cells(results, workload, pair, measure, unit=""):
@@ -128,7 +130,8 @@ def table(results):
     notes = [note for mark, note in (("*", STAR_NOTE), (STARVED, STARVED_NOTE)) if any(mark in line for line in lines)]
     return "\n".join([
         *lines, *footprint_table(results), f"{title_of(results)}. {conditions(results)}",
-        f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's, with its range.",
+        f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's. Its range is that of the rounds, "
+        "widened by a tenth for the differences between runs.",
         f"{REPLICATION_NOTE} Its heap is 1 GB. CPU times leave out the kernel's writeback.", *notes])
 
 
