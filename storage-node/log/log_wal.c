@@ -110,9 +110,8 @@ static void log_weigh_write(struct partition_log *log, const struct bytes *parts
         disk_queue_note_light_write(queue, now_ns);
     }
     if (queue != NULL && pace != NULL && live) {
-        /* With replicas, a part of the producer's window waits for the other disks. */
-        const bool queued = log->wal.waiting >= LOG_HEAVY_BYTES ||
-                            (log_is_heavy(log) && now_ns < disk_queue_estimate(queue)->queued_until_ns);
+        /* The log's own bytes may be few in a flood, because a part of them waits for the other replicas. */
+        const bool queued = log->wal.waiting >= LOG_HEAVY_BYTES || now_ns < disk_queue_estimate(queue)->queued_until_ns;
 
         wal_gate_note(&pace->gate, size, queued, now_ns);
     }

@@ -25,7 +25,8 @@ struct wal_gate {
     uint64_t queued_bytes;
 };
 
-/* Counts a write that the write-ahead log could take. `queued`: enough bytes of its log wait to make that heavy. */
+/* Counts a write that the write-ahead log could take.
+ * `queued`: its log is heavy by this write, or the disk has a queue. */
 void wal_gate_note(struct wal_gate *gate, uint32_t size, bool queued, uint64_t now_ns);
 
 #endif
