@@ -3,3 +3,4 @@ millrace_test(test_idle_fetcher SOURCES scripted_leader.c test_idle_fetcher.c LI
 target_link_options(test_idle_fetcher PRIVATE LINKER:--wrap=rpc_client_session_left_ns)
 millrace_test(test_mirror_follower SOURCES scripted_leader.c test_mirror_follower.c LINK test_replicas fetcher)
 millrace_test(test_fetcher_backlog SOURCES scripted_leader.c test_fetcher_backlog.c LINK test_replicas fetcher)
+millrace_test(test_fetcher_takeover SOURCES scripted_leader.c test_takeover.c LINK test_replicas fetcher)

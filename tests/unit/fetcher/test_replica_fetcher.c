@@ -189,21 +189,6 @@ static void a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records(v
     }
 }
 
-static void a_takeover_ends_when_the_leader_has_deleted_the_tail(void **state)
-{
-    (void)state;
-    tell_five();
-    follow_under(OTHER_ID, EPOCH + 2);
-    greet();
-    tell(&(struct told){.diverging_epoch = EPOCH - 2, .diverging_end = 2, .damaged = true});
-    world_sleep(&leader.fixture->world, 100 * NS_PER_MS);
-    assert_int_equal(last_fetch_offset(), 5);
-    assert_int_equal(named()->matched_offset, 2);
-    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 102});
-    assert_int_equal(last_fetch_offset(), 102);
-    assert_int_equal(named()->matched_offset, -1);
-}
-
 /* Compaction has left a gap at offsets 3 to 9. The truncation fills it with an empty batch, which has to be synced. */
 static void a_follower_fetches_again_after_truncating_to_a_gap(void **state)
 {
@@ -997,7 +982,6 @@ int main(void)
         FOLLOWS(a_full_listing_adds_to_the_reconnection_time),
         FOLLOWS(a_new_session_lists_the_busy_partition_first),
         FOLLOWS(a_leader_whose_damage_hides_an_epoch_cuts_only_uncommitted_records),
-        FOLLOWS(a_takeover_ends_when_the_leader_has_deleted_the_tail),
         FOLLOWS(a_throttle_names_replicas),
         FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
         FOLLOWS(a_deleted_partition_is_not_followed),
