@@ -130,8 +130,8 @@ def table(results):
     notes = [note for mark, note in (("*", STAR_NOTE), (STARVED, STARVED_NOTE)) if any(mark in line for line in lines)]
     return "\n".join([
         *lines, *footprint_table(results), f"{title_of(results)}. {conditions(results)}",
-        f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's. Its range is that of the rounds, "
-        "widened by a tenth for the differences between runs.",
+        f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's.",
+        "Its range is that of the rounds, widened by a tenth for the differences between runs.",
         f"{REPLICATION_NOTE} Its heap is 1 GB. CPU times leave out the kernel's writeback.", *notes])
 
 
