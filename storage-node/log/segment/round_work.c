@@ -37,9 +37,10 @@ void round_sync(struct disk *disk, struct list *jobs, struct list *finished, uin
     for (unsigned waits = 0; waits < 2 && !list_empty(jobs);) {
         struct env_job *job = LIST_ENTRY(list_take_first(jobs), struct env_job, link);
         const uint64_t began_ns = disk_clock_ns(disk);
+        const uint64_t sleeps = disk_sleeps(disk);
 
         job->work(job);
-        waits += disk_clock_ns(disk) - began_ns > write_ns ? 1 : 0;
+        waits += disk_sleeps(disk) != sleeps || disk_clock_ns(disk) - began_ns > write_ns ? 1 : 0;
         list_append(finished, &job->link);
     }
 }
