@@ -3,15 +3,13 @@
 #
 #   tests/kubernetes/run.sh BUILD [OPTION OF PYTEST...]
 #
-# MILLRACE_IMAGE may name an archive of millrace:new, and MILLRACE_PREVIOUS_IMAGE one of millrace:0.6.0. Otherwise they
-# are built, the second only once.
+# MILLRACE_IMAGE may name an archive of millrace:new, which is built otherwise. The images of the releases in earlier.py
+# are built once, and kept in build/.
 set -eu
-[ "$(id -u)" = 0 ] || ! command -v sudo >/dev/null ||
-    exec sudo --preserve-env=MILLRACE_IMAGE,MILLRACE_PREVIOUS_IMAGE "$0" "$@"
+[ "$(id -u)" = 0 ] || ! command -v sudo >/dev/null || exec sudo --preserve-env=MILLRACE_IMAGE "$0" "$@"
 build=$(realpath "${1:?a build folder}")
 shift
 image=${MILLRACE_IMAGE:+$(realpath "$MILLRACE_IMAGE")}
-previous=${MILLRACE_PREVIOUS_IMAGE:+$(realpath "$MILLRACE_PREVIOUS_IMAGE")}
 cd "$(dirname "$0")/../.."
 
 if ! reason=$(tests/kubernetes/testbed.py check 2>&1); then
@@ -32,18 +30,21 @@ if [ -z "$image" ]; then
     image=$work/image.tar
     deploy/release/image.sh "$build" "$architecture" millrace:new >"$image"
 fi
-if [ -z "$previous" ]; then
-    commit=$(sed -n 's/^PREVIOUS_COMMIT = "\([0-9a-f]*\)".*/\1/p' tests/kubernetes/test_upgrade.py)
-    previous=build/kubernetes-image-$commit.tar
-    if [ ! -f "$previous" ]; then
-        program=$(PYTHONPATH=tests:tests/conformance python3 -B -c 'import sys, upgrade
-print(upgrade.build_release(sys.argv[1], "-DMILLRACE_QUICK_BUILD=ON", "-DMILLRACE_TESTS=OFF"))' "$commit")
-        deploy/release/image.sh "${program%/bin/millrace}" "$architecture" millrace:0.6.0 >"$work/previous.tar"
-        mv "$work/previous.tar" "$previous"
-    fi
-fi
-
 tests/harness/install.sh # the testbed has no route to PyPI
-tests/kubernetes/testbed.py up "$image" "$previous"
+
+earlier=
+for release in $(sed -n 's/^COMMITS = {\(.*\)}/\1/p' tests/kubernetes/earlier.py | tr -d '" ' | tr , ' '); do
+    archive=build/kubernetes-image-${release#*:}.tar
+    if [ ! -f "$archive" ]; then
+        program=$(PYTHONPATH=tests:tests/conformance python3 -B -c 'import sys, upgrade
+print(upgrade.build_release(sys.argv[1], "-DMILLRACE_QUICK_BUILD=ON", "-DMILLRACE_TESTS=OFF"))' "${release#*:}")
+        deploy/release/image.sh "${program%/bin/millrace}" "$architecture" "millrace:${release%:*}" >"$work/earlier.tar"
+        mv "$work/earlier.tar" "$archive"
+    fi
+    earlier="$earlier $archive"
+done
+
+# shellcheck disable=SC2086
+tests/kubernetes/testbed.py up "$image" $earlier
 tests/kubernetes/testbed.py run tests/harness/pytest.sh tests/kubernetes -n 3 --dist loadfile \
     --no-loadscope-reorder "$@"

@@ -1,21 +1,19 @@
 """The life of a release of 0.6.0 with TLS, passwords and zones, under a ledger. The tests share it, in this order."""
+import earlier
 import pytest
-from components import MACHINES, ROOT
-from release import CHART, SECURITY, ZONES, Release, run, wait_for
+from components import MACHINES
+from earlier import image, tags
+from release import SECURITY, ZONES, Release, wait_for
 from writer import create_topic, ledger
 
-PREVIOUS_COMMIT = "fbd4d09c"  # run.sh builds its image
-OLD, NEW = {"image": {"tag": "0.6.0"}}, {"image": {"tag": "new"}}
+OLD, NEW = image("0.6.0"), image("new")
 FIRST_REVISION, UPGRADED_REVISION = 1, 2
 
 
 @pytest.fixture(scope="module")
 def release(testbed):
     with Release("upgrade", SECURITY, ZONES, OLD, name="ledger") as release:
-        run("git", "-c", f"safe.directory={ROOT}", "-C", ROOT, "archive", f"--output={release.folder}/previous.tgz",
-            "--prefix=millrace/", f"{PREVIOUS_COMMIT}:{CHART}")
-        release.run("tar", "-xf", "previous.tgz")
-        release.install(chart="./millrace")
+        earlier.install(release)
         create_topic(release, "ledger")
         yield release
 
@@ -26,11 +24,6 @@ def upgraded(release):
         release.upgrade(NEW)
         release.wait_until_healthy()
     return release
-
-
-def tags(release, role=""):
-    return {pod["spec"]["containers"][0]["image"].split(":")[1] for name, pod in release.servers().items()
-            if role in name}
 
 
 def test_one_upgrade_replaces_all_pods_of_the_previous_chart(release):
