@@ -101,7 +101,7 @@ bool backups_withhold_end(struct backups *backups, const struct partition *parti
 struct backups_status backups_status(const struct backups *backups)
 {
     struct backups_status status = {
-        .copy_age_ms = -1, .failures = backups->failures, .damaged = backups->downloads.damaged,
+        .copy_age_ms = -1, .failures = backups->failures, .damaged = backups->damaged,
         .downloading = backups->downloads.all.count};
 
     for (size_t i = 0; i < ARRAY_COUNT(backups->schedules); i++) {

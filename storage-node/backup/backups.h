@@ -50,7 +50,7 @@ struct backups_status {
     bool overdue;         /* the copy of one of them is */
     bool awaits_recopy;   /* one of them is a reversed mirror that is being copied again, and is not backed up */
     uint64_t failures;    /* of copies and downloads, since the process started */
-    uint64_t damaged;     /* downloads that have found a damaged object, likewise */
+    uint64_t damaged;     /* copies and downloads that have found a missing or damaged object, likewise */
     uint64_t downloading; /* partitions, including those that wait */
     const char *error;    /* of a copy or download that has not succeeded since; NULL: none. Borrowed for the turn */
 };

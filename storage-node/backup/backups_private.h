@@ -29,6 +29,7 @@ struct copy_upload {
     bool prunes_after;
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
     int64_t removal_end;  /* the records below it are about to be removed, so the copy notes their open transactions */
+    int64_t stored_ms;    /* when the newest copy that this leader has stored was written; 0: there is none */
     int64_t damaged_object; /* tier_damaged_object: if the previous copy has it, none of its objects is reused */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
@@ -127,7 +128,6 @@ struct copy_downloads {
     size_t active;       /* the others */
     struct buffer restarted; /* of struct restarted_log, in copy_download.c */
     struct env_timer timer;
-    uint64_t damaged; /* objects that were found to be damaged */
     _Atomic uint64_t bytes;   /* this and the next are for backups_downloads */
     _Atomic uint32_t failing;
     char error[STORE_PROBLEM_MAX];
@@ -146,6 +146,7 @@ struct backups {
     struct copy_downloads downloads;
     struct env_timer request_timer; /* runs while the shard owes an answer to a topic's request for a backup */
     uint64_t failures;
+    uint64_t damaged; /* as in struct backups_status */
     bool stopping;
 
     struct metadata_watch {

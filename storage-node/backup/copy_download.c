@@ -322,7 +322,7 @@ static void download_done(struct store_task *task, enum status status)
         download_free(download);
     } else if (status != STATUS_OK) {
         if (download->damaged_reads == DAMAGED_READS_MAX) {
-            download->backups->downloads.damaged++;
+            download->backups->damaged++;
         }
         if (download->damaged_reads >= DAMAGED_READS_MAX) {
             download_report_damage(download);

@@ -233,6 +233,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
 {
     struct shard *shard = job->schedule->backups->shard;
     const uint64_t interval_ns = job->schedule->interval_ns;
+    const struct tier_copy *known = (const void *)target->copies.data;
     const struct topic_config_sources sources = {.image = shard->image,
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
@@ -250,6 +251,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .accepts_loss = target_accepts_loss(target, shard, &sources),
         .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
         .removal_end = target->removal_end,
+        .stored_ms = target->stored ? known[0].written_ms : 0,
         .damaged_object = target->damaged_object,
         .prunes_before = !urgent && !target->finished,
         .prunes_after = !urgent || !target->stored ||

@@ -13,6 +13,7 @@
 #include "common/metadata/restore.h"
 #include "common/tier/copies.h"
 #include "common/tier/ownership.h"
+#include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/markers.h"
@@ -541,6 +542,15 @@ static void upload_continue(void *context)
     }
 }
 
+/* Only the leader's own copy counts. A deposed leader can leave an incomplete one, which nobody has relied on. */
+static void upload_report_lost_copy(const struct copy_upload *upload, const struct partition *partition)
+{
+    if (upload->previous.written_ms < upload->stored_ms) {
+        upload->shard->backups->damaged++;
+        trace_error("backup_damaged", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index));
+    }
+}
+
 static void upload_begun(struct store_task *task, enum status status)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
@@ -552,6 +562,7 @@ static void upload_begun(struct store_task *task, enum status status)
     }
     int64_t needed_end = upload->previous.end_offset;
 
+    upload_report_lost_copy(upload, partition);
     if (copy_ends_beyond_cut(&upload->previous, &partition->role.mirror)) {
         needed_end = partition->role.mirror.cut_offset;
         upload->previous_epoch = -1; /* the cut replaces records within one leader epoch */

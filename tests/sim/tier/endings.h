@@ -9,7 +9,7 @@
  *     E6 a retry of an uploaded batch gets its first offset: after an undelete, after a restore from the store, and
  *        where leaders have lost their tails
  *     E7 a repair brings back every record after manifests and pages were damaged for good
- *     E8 crashes, reboots and controllers that move one at a time need no claim, and make no backup overdue
+ *     E8 crashes, reboots and controllers that move one at a time need no claim, and raise no alarm for backups
  *     E9 if a deletion is reported as backed up, E1 and E5 cover every record that was acknowledged before it */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H

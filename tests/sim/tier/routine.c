@@ -39,6 +39,9 @@ static void shard_has_no_alarm(void *context)
     if (backups_have_stopped(check->shard->backups) || tier_report_overdue(check->shard)) {
         sim_fail(check->world, "E8: node %d reports an overdue backup or upload", check->shard->node_id);
     }
+    if (backups_status(check->shard->backups).damaged > 0) {
+        sim_fail(check->world, "E8: node %d reports a damaged backup", check->shard->node_id);
+    }
 }
 
 static bool no_alarm_follows(struct scene *scene)

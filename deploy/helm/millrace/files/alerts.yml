@@ -266,7 +266,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }} has found a missing or damaged object in the store'
-          description: 'the log event remote_object_damaged names it; run: millrace store repair'
+          description: 'the log event remote_object_damaged or backup_damaged names it; run: millrace store repair'
       - alert: MillraceStoreBackupStale
         expr: '(millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 1m

@@ -519,6 +519,41 @@ static void a_long_first_copy_is_not_overdue(void **state)
     wait_ns(5 * MINUTE_NS);
 }
 
+/* Waits for the next periodic backup of new records, and returns how often the leader has found damage. */
+static uint64_t damage_found_by_next_backup(void)
+{
+    struct backups_status status;
+
+    send_records(1);
+    wait_ns(61 * MINUTE_NS);
+    sim_process_run(node(leader_index()), leader_shard()->index, read_backups, &status);
+    assert_int_equal(status.unconfirmed, 0);
+    return status.damaged;
+}
+
+static void the_next_backup_reports_and_replaces_lost_objects(void **state)
+{
+    const enum store_kind kinds[] = {STORE_KIND_DATA, STORE_KIND_MANIFEST};
+
+    (void)state;
+    configure(CONFIG_TOPIC, "remote.backup.enable", "true");
+    assert_int_equal(damage_found_by_next_backup(), 0);
+    restart(leader_index(), SIM_KILL);
+    assert_int_equal(damage_found_by_next_backup(), 0);
+    assert_false(was_logged("backup_damaged"));
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        const struct store_location location = {
+            .cluster = tier_cluster_id(leader_shard()), .topic = site.id, .copy = true};
+
+        assert_int_equal(store_inventory_erase_folder(sim_store_of(site.store, NULL), &(struct store_call){0},
+                                                      store_folder_of_kind(&location, kinds[i]).text), STATUS_OK);
+        assert_int_equal(damage_found_by_next_backup(), i + 1);
+        assert_true(was_logged("backup_damaged"));
+        assert_int_equal(damage_found_by_next_backup(), i + 1);
+    }
+}
+
 int main(int count, char **arguments)
 {
     const struct CMUnitTest tests[] = {
@@ -546,6 +581,7 @@ int main(int count, char **arguments)
         cmocka_unit_test_setup_teardown(a_guest_is_unhealthy, set_up, tear_down),
         cmocka_unit_test_setup_teardown(copies_follow_the_default_and_outlast_it, set_up_local, tear_down),
         cmocka_unit_test_setup_teardown(a_long_first_copy_is_not_overdue, set_up_local, tear_down),
+        cmocka_unit_test_setup_teardown(the_next_backup_reports_and_replaces_lost_objects, set_up_local, tear_down),
     };
 
     if (count > 1) {
