@@ -83,8 +83,10 @@ class Prometheus:
         config = {'global': {'scrape_interval': INTERVAL, 'evaluation_interval': INTERVAL},
                   'rule_files': ['rules.json'],
                   'scrape_configs': [{'job_name': JOB,
-                                      'static_configs': [target for site in sites for target in targets_of(site)]}]}
+                                      'static_configs': [target for site in sites for target in targets_of(site)]},
+                                     {'job_name': 'pods', 'file_sd_configs': [{'files': ['pods.json']}]}]}
         folder = pathlib.Path(suite.directory)
+        self.pods = folder / 'pods.json'
         (folder / 'rules.json').write_text(json.dumps({'groups': [{'name': 'all', 'rules': rules}]}))
         (folder / 'prometheus.json').write_text(json.dumps(config))
         with open(folder / 'prometheus.log', 'wb') as log:
@@ -93,6 +95,13 @@ class Prometheus:
                                         f'--web.listen-address=127.0.0.1:{self.port}'], cwd=folder, env={}, stderr=log)
         suite.cleanup.enter_context(process)
         suite.cleanup.callback(process.kill)
+
+    def discover_pods(self, servers, **labels):
+        """Replaces the targets of a second job, as Kubernetes' discovery does when pods come and go."""
+        targets = [f'127.0.0.1:{server.settings["http.port"]}' for server in servers]
+        draft = self.pods.with_suffix('.new')
+        draft.write_text(json.dumps([{'targets': targets, 'labels': labels}]))
+        draft.replace(self.pods)
 
     def ask(self, path, **parameters):
         """Empty while Prometheus starts."""
@@ -126,7 +135,8 @@ class Prometheus:
     def await_evaluation(self, since):
         """Until the rules have seen what all servers have reported after the time `since`."""
         count = sum(len(site.servers) for site in self.sites)
-        wait_until('an evaluation', HANG_SECONDS, lambda: self.query(f'evaluated > {since} and count(up) == {count}'))
+        wait_until('an evaluation', HANG_SECONDS,
+                   lambda: self.query(f'evaluated > {since} and count(up{{job="{JOB}"}}) == {count}'))
 
     @contextlib.contextmanager
     def no_page(self):

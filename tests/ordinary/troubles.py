@@ -215,6 +215,24 @@ def refused_credentials(team):
         site.run_until_done('store', 'backup')
 
 
+def vanished_pods(team):
+    """Only Prometheus loses the cluster, so the command and the console have nothing to report."""
+    def discover(servers):
+        team.prometheus.discover_pods(servers, namespace='shop', kafka_cluster='orders')
+
+    def gone():
+        rows = team.prometheus.query('ALERTS{alertname="MillraceClusterGone"}')
+        return [row['metric']['millrace_cluster'] for row in rows]
+
+    discover(team.standby.nodes[:1])
+    wait_until('a scrape', HANG_SECONDS, lambda: team.prometheus.query('millrace_build_info{namespace="shop"}'))
+    expect('the clusters that are gone', [], gone())
+    discover([])
+    await_equal('the clusters that are gone', ['orders.shop'], gone)
+    discover(team.standby.nodes[:1])
+    await_equal('the clusters that are gone', [], gone)
+
+
 def all_were_provoked(team):
     """The alerts for problems are all made alike, and rule_tests.py tries each."""
     wanted = {rule['alert'] for rule in team.prometheus.rules if 'problem' not in rule['labels']
@@ -240,5 +258,5 @@ def each_panel_shows_one_cluster(team):
 
 ALL = [each_panel_shows_one_cluster, dead_nodes, no_quorum, failed_directory, damaged_only_replica, neglected_queue,
        abandoned_topic, dead_consumer, caught_up_consumer, mirror_troubles, damaged_object, refused_credentials,
-       all_were_provoked]
+       vanished_pods, all_were_provoked]
 BY_NAME = {trouble.__name__: trouble for trouble in ALL}
