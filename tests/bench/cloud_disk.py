@@ -42,6 +42,11 @@ UNLIMITED = Model(0, math.inf, math.inf, 0)
 class Disk(NamedTuple):
     folder: str
     models: IO[bytes]
+    queue: pathlib.Path
+
+    def set_cache(self, volatile: bool) -> None:
+        """With a volatile cache the kernel adds a flush to every sync. The flush itself takes no emulated time."""
+        (self.queue / 'write_cache').write_text('write back' if volatile else 'write through')
 
     def set_model(self, model: Model) -> None:
         """It applies to the requests that arrive from now on."""
@@ -85,8 +90,6 @@ def mounted(folder: str, file_system: str, model: Model, memory_bytes: int = 2 <
                 raise OSError(ctypes.get_errno(), 'cannot mount FUSE')
             undo.callback(LIBC.umount2, bytes(image), MNT_DETACH)
             server = undo.enter_context(start_server(channel.fileno(), memory_bytes))
-        assert server.stdin is not None
-        disk = Disk(folder, server.stdin)
         # A device of its own, because the queue's settings would outlive this use.
         control = undo.enter_context(open('/dev/loop-control', 'rb'))
         number = fcntl.ioctl(control, LOOP_CTL_ADD, 1000 + server.pid % 100_000)
@@ -94,8 +97,10 @@ def mounted(folder: str, file_system: str, model: Model, memory_bytes: int = 2 <
         device = f'/dev/loop{number}'
         call('losetup', '--direct-io=on', device, image)
         undo.callback(call, 'losetup', '--detach', device)
+        assert server.stdin is not None
+        disk = Disk(folder, server.stdin, pathlib.Path(f'/sys/block/loop{number}/queue'))
         for name, value in QUEUE.items():
-            pathlib.Path(f'/sys/block/loop{number}/queue/{name}').write_text(value)
+            (disk.queue / name).write_text(value)
         for name, value in WRITEBACK.items():
             pathlib.Path(f'/sys/block/loop{number}/bdi/{name}').write_text(value)
         call(*FORMAT[file_system].split(), device)

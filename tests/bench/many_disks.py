@@ -16,6 +16,7 @@ environment. Servers have their default settings. One producer writes records of
     volume      30   any      20    0 ms; its latency varies by half, and its trials are twice as long
     local       the disk of --scratch, with the file system that it has
     usual-xfs, volume-xfs   with XFS in place of ext4; volume-xfs runs only if it is named
+    usual-cache, fast-cache   with a volatile write cache, as many local disks have
 
     one         one partition, batches of 900 KB
     six         6 partitions, batches of 16 KB
@@ -51,11 +52,11 @@ from disk_trials import WORKLOADS, Cluster, Figures, Pace, Side
 from light_client import Failure
 from versus_report import number
 
-VOLUME = Model(30, math.inf, 20, 0, spread=0.5)
+FAST, VOLUME = Model(0.1, 100_000, 400, 50), Model(30, math.inf, 20, 0, spread=0.5)
 DISKS = {'usual': ('ext4', USUAL), 'strict': ('ext4', Model(1, 3000, 125, 2)), 'slow': ('ext4', Model(5, 3000, 125, 2)),
-         'slow-wide': ('ext4', Model(5, 20_000, 250, 2)), 'fast': ('ext4', Model(0.1, 100_000, 400, 50)),
+         'slow-wide': ('ext4', Model(5, 20_000, 250, 2)), 'fast': ('ext4', FAST),
          'volume': ('ext4', VOLUME), 'local': ('', UNLIMITED), 'usual-xfs': ('xfs', USUAL),
-         'volume-xfs': ('xfs', VOLUME)}
+         'volume-xfs': ('xfs', VOLUME), 'usual-cache': ('ext4', USUAL), 'fast-cache': ('ext4', FAST)}
 ONLY_IF_NAMED = ('volume-xfs', 'twenty')
 JUDGED, RATIO_MIN = ('MB/s', 'p50 ms', 'p99 ms'), 0.95
 COLUMNS = (*JUDGED, 'CPU µs/KiB', 'bytes/byte', 'writes/s')
@@ -140,6 +141,7 @@ class Matrix:
                     clusters.append(stack.enter_context(cluster.running()))
                     cluster.prepare(counts, backlog_mb)
             if disk:
+                disk.set_cache(name.endswith('-cache'))
                 disk.set_model(model)
                 stack.callback(disk.set_model, UNLIMITED)
             for cluster in clusters:
