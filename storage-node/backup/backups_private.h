@@ -30,6 +30,7 @@ struct copy_upload {
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
     int64_t removal_end;  /* the records below it are about to be removed, so the copy notes their open transactions */
     int64_t stored_ms;    /* when the newest copy that this leader has stored was written; 0: there is none */
+    bool checks_only;     /* that copy is up to date, so no new one is made unless the store has lost a part of it */
     int64_t damaged_object; /* tier_damaged_object: if the previous copy has it, none of its objects is reused */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
@@ -41,6 +42,7 @@ struct copy_upload {
 
     struct store_task task;
     bool running;
+    bool confirmed;      /* after a success: `checks_only` has found the copy whole, and the results below are unset */
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
     struct copy_list kept; /* after a success, without `current_ms`; only the newest copy without `prunes_after` */

@@ -135,6 +135,22 @@ static void target_note_copies(struct copy_target *target, const struct copy_upl
     buffer_append(&target->copies, list.copies, (size_t)list.count * sizeof(struct tier_copy));
 }
 
+static void target_note_upload(struct copy_target *target, const struct copy_upload *upload)
+{
+    if (upload->cleanup_failed && !target->cleanup_failing) {
+        trace_warn("copy_cleanup_failed", T_UUID("topic_id", upload->partition.topic_id),
+                   T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
+    }
+    target->cleanup_failing = upload->prunes_after ? upload->cleanup_failed : target->cleanup_failing;
+    target->loss_accepted = false;
+    target->loss_ns = 0;
+    target->stored = !target->erase;
+    target->skips = 0;
+    target->cut_end = upload->cut_end;
+    target->extent.start = upload->start_offset; /* an extended copy is not one of the log as it is */
+    target_note_copies(target, upload);
+}
+
 static void schedule_note_failure(struct copy_upload *upload)
 {
     const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
@@ -191,19 +207,11 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     }
     if (status == STATUS_OK) {
         target_set_failing(schedule, target, false);
-        if (upload->cleanup_failed && !target->cleanup_failing) {
-            trace_warn("copy_cleanup_failed", T_UUID("topic_id", upload->partition.topic_id),
-                       T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
-        }
-        target->cleanup_failing = upload->prunes_after ? upload->cleanup_failed : target->cleanup_failing;
-        target->loss_accepted = false;
-        target->loss_ns = 0;
-        target->stored = !target->erase;
-        target->skips = 0;
         target->backoff_ns = target->stuck_ns = 0;
-        target->cut_end = upload->cut_end;
-        target->extent.start = upload->start_offset; /* an extended copy is not one of the log as it is */
-        target_note_copies(target, upload);
+        target->checked_ns = target->begun_ns;
+        if (!upload->confirmed) {
+            target_note_upload(target, upload);
+        }
         target_note_whole(schedule, target, target->begun_ns);
     } else if (status != STATUS_CLOSED) {
         schedule_note_failure(upload);
@@ -229,7 +237,8 @@ static bool target_accepts_loss(const struct copy_target *target, const struct s
 
 /* A copy that a removal waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
  * unless the leader has yet to list its copies, or removals keep postponing that copy. */
-static void job_start(struct copy_job *job, struct copy_target *target, const char *topic, bool urgent)
+static void job_start(struct copy_job *job, struct copy_target *target, const char *topic, bool urgent,
+                      bool checks_only)
 {
     struct shard *shard = job->schedule->backups->shard;
     const uint64_t interval_ns = job->schedule->interval_ns;
@@ -252,6 +261,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
         .removal_end = target->removal_end,
         .stored_ms = target->stored ? known[0].written_ms : 0,
+        .checks_only = checks_only,
         .damaged_object = target->damaged_object,
         .prunes_before = !urgent && !target->finished,
         .prunes_after = !urgent || !target->stored ||
@@ -260,6 +270,15 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .delayed = schedule_note_failure,
         .advanced = schedule_note_advance};
     copy_upload_start(&job->upload);
+}
+
+static struct copy_extent target_extent(const struct copy_target *target, const struct partition *partition)
+{
+    return (struct copy_extent){.start = partition_log_start_offset(partition->log),
+                                .end = partition->high_watermark,
+                                .bytes = partition_log_size(partition->log),
+                                .covered_end = int64_max(partition_stable_end(partition), target->removal_end),
+                                .policy = target->policy};
 }
 
 /* Returns whether it has started a copy. */
@@ -304,15 +323,13 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
         target->removal_end = partition->high_watermark;
         target->request_ns = now_ns;
     }
-    const struct copy_extent extent = {
-        .start = partition_log_start_offset(partition->log),
-        .end = partition->high_watermark,
-        .bytes = partition_log_size(partition->log),
-        .covered_end = int64_max(partition_stable_end(partition), target->removal_end),
-        .policy = target->policy};
+    const struct copy_extent extent = target_extent(target, partition);
     const bool unchanged = extent.start == target->extent.start && extent.end == target->extent.end &&
                            extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
     const bool may_skip = target->finished && !decided && !damaged;
+    const bool up_to_date = may_skip && unchanged && target->skips < COPY_SKIPS_MAX;
+    /* An operator or a removal of records is about to rely on the copy, so the store must still have it. */
+    const bool needed = !periodic || request > target->request || extent.policy != target->extent.policy;
 
     if (may_skip && periodic && request <= target->request && copy_target_undoes_trim(target, &extent, now_ns)) {
         target_note_whole(schedule, target, now_ns);
@@ -321,15 +338,15 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     target->request = int64_max(target->request, request);
     target->trim_copies = periodic ? 0 : target->trim_copies;
     target->extent = extent;
-    if (may_skip && unchanged && target->skips < COPY_SKIPS_MAX) {
-        target->skips++;
+    target->skips += up_to_date ? 1 : 0;
+    if (up_to_date && !needed) {
         target_note_whole(schedule, target, now_ns);
         return false;
     }
     target->trimmed_ns = 0;
     target->begun_ns = now_ns;
     target->damaged_object = damaged_object;
-    job_start(job, target, partition->topic->name, urgent);
+    job_start(job, target, partition->topic->name, urgent, up_to_date);
     return true;
 }
 

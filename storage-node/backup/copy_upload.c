@@ -556,7 +556,8 @@ static void upload_begun(struct store_task *task, enum status status)
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
     const struct partition *partition = upload_partition(upload);
 
-    if (status != STATUS_OK || upload->erase || partition == NULL) {
+    upload->confirmed = upload->checks_only && upload->previous.written_ms == upload->stored_ms;
+    if (status != STATUS_OK || upload->erase || upload->confirmed || partition == NULL) {
         upload_end(task, partition == NULL ? STATUS_CLOSED : status);
         return;
     }

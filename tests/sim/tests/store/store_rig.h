@@ -162,6 +162,17 @@ static inline void delete_records(struct rig *rig, int64_t before)
         delete_records_error);
 }
 
+static inline void empty_manually(struct rig *rig)
+{
+    struct delete_records_request_topics_partitions row = {.offset = -1};
+    struct delete_records_request_topics topic = {.name = rig->topic, .partitions = &row, .partitions_count = 1};
+    const struct delete_records_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
+
+    ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
+        delete_records_error);
+}
+
 /* -1: the group has none. */
 static inline int64_t committed(struct rig *rig, const char *topic)
 {

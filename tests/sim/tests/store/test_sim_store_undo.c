@@ -266,17 +266,6 @@ static void trims_do_not_displace_the_last_periodic_copy(void **state)
     assert_in_range(manifests(site, "orders"), 2, 3);
 }
 
-static void empty_manually(struct rig *rig)
-{
-    struct delete_records_request_topics_partitions row = {.offset = -1};
-    struct delete_records_request_topics topic = {.name = rig->topic, .partitions = &row, .partitions_count = 1};
-    const struct delete_records_request request = {
-        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
-
-    ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
-        delete_records_error);
-}
-
 /* Each of them postpones the periodic copy. */
 static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
 {
