@@ -34,13 +34,21 @@ void round_write_back(struct round_slice *slices, size_t count, uint64_t window)
 
 void round_sync(struct disk *disk, struct list *jobs, struct list *finished, uint64_t write_ns)
 {
-    for (unsigned waits = 0; waits < 2 && !list_empty(jobs);) {
+    bool committed = false;
+    uint64_t waited_ns = 0;
+
+    while (waited_ns <= write_ns && !list_empty(jobs)) {
         struct env_job *job = LIST_ENTRY(list_take_first(jobs), struct env_job, link);
         const uint64_t began_ns = disk_clock_ns(disk);
         const uint64_t sleeps = disk_sleeps(disk);
 
         job->work(job);
-        waits += disk_sleeps(disk) != sleeps || disk_clock_ns(disk) - began_ns > write_ns ? 1 : 0;
+        const uint64_t took_ns = disk_clock_ns(disk) - began_ns;
+
+        if (took_ns > write_ns || disk_sleeps(disk) != sleeps) {
+            waited_ns += committed ? took_ns : 0;
+            committed = true;
+        }
         list_append(finished, &job->link);
     }
 }

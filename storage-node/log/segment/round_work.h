@@ -24,8 +24,8 @@ uint32_t round_slice_cost(const struct round_slice *slice);
 void round_write_back(struct round_slice *slices, size_t count, uint64_t window);
 
 /* Runs the `work` of sync jobs one after the other, and moves them from `jobs` to `finished`. The first commits the
- * journal for all, so the others should not have to wait for the disk. If a second one sleeps or takes `write_ns`,
- * they do not share commits, and the rest stay in `jobs`. */
+ * journal for all, so the others wait at most for a flush of the disk's empty cache. Once their waits add up to more
+ * than `write_ns`, they are faster side by side, and the rest stay in `jobs`. */
 void round_sync(struct disk *disk, struct list *jobs, struct list *finished, uint64_t write_ns);
 
 #endif

@@ -484,6 +484,56 @@ static void a_lap_fills_its_window_and_no_more(void **state)
     }
 }
 
+struct timed_sync {
+    struct env_job job;
+    struct fault_disk *disk;
+    uint64_t takes_ns;
+    bool sleeps;
+};
+
+static void timed_sync_work(struct env_job *job)
+{
+    const struct timed_sync *sync = CONTAINER_OF(job, struct timed_sync, job);
+
+    sync->disk->clock_ns += sync->takes_ns;
+    sync->disk->sleeps += sync->sleeps ? 1 : 0;
+}
+
+/* How many of 30 syncs run in a chain that may wait for 500 us. The first commits, which takes 3 ms. */
+static size_t chain_length(uint64_t later_us, bool later_sleep)
+{
+    struct fault_disk disk;
+    struct timed_sync syncs[30];
+    struct list jobs;
+    struct list finished;
+    size_t length = 0;
+
+    fault_disk_init(&disk, NULL);
+    list_init(&jobs);
+    list_init(&finished);
+    for (size_t i = 0; i < ARRAY_COUNT(syncs); i++) {
+        syncs[i] = (struct timed_sync){.job.work = timed_sync_work,
+                                       .disk = &disk,
+                                       .takes_ns = (i == 0 ? 3000 : later_us) * 1000,
+                                       .sleeps = i == 0 || later_sleep};
+        list_append(&jobs, &syncs[i].job.link);
+    }
+    round_sync(&disk.disk, &jobs, &finished, NS_PER_MS / 2);
+    while (list_take_first(&finished) != NULL) {
+        length++;
+    }
+    return length;
+}
+
+static void a_chain_ends_when_its_waits_add_up(void **state)
+{
+    (void)state;
+    assert_int_equal(chain_length(40, false), 30); /* CPU time is no wait */
+    assert_int_equal(chain_length(15, true), 30);  /* flushes of an empty cache */
+    assert_int_equal(chain_length(200, true), 4);  /* a quick disk without a journal */
+    assert_int_equal(chain_length(3000, true), 2);
+}
+
 static void a_sliced_write_equals_a_whole_one(void **state)
 {
     struct wal_world *node = start(1);
@@ -525,6 +575,7 @@ int main(void)
         cmocka_unit_test(a_failed_slice_takes_the_log_offline),
         cmocka_unit_test(a_power_cut_at_any_step_loses_nothing),
         cmocka_unit_test(a_lap_fills_its_window_and_no_more),
+        cmocka_unit_test(a_chain_ends_when_its_waits_add_up),
         cmocka_unit_test(a_sliced_write_equals_a_whole_one),
     };
 
