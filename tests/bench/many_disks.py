@@ -29,7 +29,8 @@ environment. Servers have their default settings. One producer writes records of
 
 Figures are medians of interleaved rounds. Those of a flood include a final sync of the file system. A ratio compares
 the last side with the best of the others, and is above 1 if the last is better, also for a latency. Cells below 0.95
-do not change the exit code, but any error of a request does. Needs root, Linux 6.2, `cc` and 12 GB of memory.
+do not change the exit code, but any error of a request does. Needs root, Linux 6.2, 12 GB of memory and the
+packages that `./check toolchains` installs.
 """
 import argparse
 import contextlib
