@@ -110,10 +110,7 @@ enum backup_outcome backups_before_trim(struct backups *backups, const struct pa
     const bool first = trim->since_ns == 0;
 
     trim->since_ns = first ? now_ns : trim->since_ns;
-    /* The store may have lost an older copy. That of an earlier manual trim has been checked, and undoes both. */
-    const bool checked = !trim->manual || target->trimmed_ns > 0 || target->checked_ns >= trim->since_ns;
-
-    if (checked && target->stored && target->whole.end >= trim->end && target->whole.covered_end >= trim->offset &&
+    if (target->stored && target->whole.end >= trim->end && target->whole.covered_end >= trim->offset &&
         target->copies.size > 0 && target->leader_epoch == partition->role.leader_epoch) {
         trim->copied_ms = ((const struct tier_copy *)(const void *)target->copies.data)->written_ms;
         trim->kept_ms = kept_until_ms(backups->shard, partition);

@@ -208,7 +208,6 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     if (status == STATUS_OK) {
         target_set_failing(schedule, target, false);
         target->backoff_ns = target->stuck_ns = 0;
-        target->checked_ns = target->begun_ns;
         if (!upload->confirmed) {
             target_note_upload(target, upload);
         }
@@ -328,8 +327,8 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
                            extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
     const bool may_skip = target->finished && !decided && !damaged;
     const bool up_to_date = may_skip && unchanged && target->skips < COPY_SKIPS_MAX;
-    /* An operator or a removal of records is about to rely on the copy, so the store must still have it. */
-    const bool needed = !periodic || request > target->request || extent.policy != target->extent.policy;
+    /* `store backup` checks that the store still has the copy. A removal of records does not wait for such a check. */
+    const bool requested = periodic && schedule->request > target->request;
 
     if (may_skip && periodic && request <= target->request && copy_target_undoes_trim(target, &extent, now_ns)) {
         target_note_whole(schedule, target, now_ns);
@@ -339,7 +338,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     target->trim_copies = periodic ? 0 : target->trim_copies;
     target->extent = extent;
     target->skips += up_to_date ? 1 : 0;
-    if (up_to_date && !needed) {
+    if (up_to_date && !requested) {
         target_note_whole(schedule, target, now_ns);
         return false;
     }

@@ -37,7 +37,6 @@ struct copy_target {
     uint64_t backoff_ns;
     uint64_t unpruned_ns; /* when the first copy since the last pruning was begun; 0: there is none */
     uint64_t begun_ns; /* of the last attempt */
-    uint64_t checked_ns; /* `begun_ns` of the last attempt that has made a copy, or has found the newest one whole */
     uint64_t whole_ns; /* the store has everything that was committed then; at first, when the target was found */
     struct copy_extent extent; /* at the last attempt */
     struct copy_extent whole;  /* at `whole_ns` */

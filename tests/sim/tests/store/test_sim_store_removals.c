@@ -272,17 +272,6 @@ static void the_leader_replaces_a_backup_that_a_restore_has_found_damaged(void *
     store_inventory_deinit(&data);
 }
 
-static void delete_and_undelete(struct rig *rig)
-{
-    const struct uuid id = id_of(rig, "orders");
-
-    ask(rig, to_any_node(), API_DELETE_TOPICS, 5,
-        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
-        delete_topics_error);
-    send_change(rig, tier_change_of(TIER_UNDELETE, id));
-    sim_run_for(rig->scene.world, 20 * SETTLE_NS);
-}
-
 static void back_up_now(struct rig *rig)
 {
     send_change(rig, tier_change_of(TIER_BACKUP, (struct uuid){0}));
@@ -290,54 +279,68 @@ static void back_up_now(struct rig *rig)
 }
 
 /* The partition has had no record since that backup. A check that finds the backup whole adds no other. */
-static struct rig *orders_with_lost_backup(struct site *site, int32_t records)
+static void a_requested_backup_replaces_a_lost_one(void **state)
 {
-    struct rig *rig = orders_with(site, records);
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
 
     back_up_now(rig);
     const struct copy_list before = listed(rig, "orders");
 
     back_up_now(rig);
-    assert_int_equal(before.copies[0].records, records);
+    assert_int_equal(before.copies[0].records, 7);
     assert_int_equal(listed(rig, "orders").count, before.count);
     assert_int_equal(listed(rig, "orders").copies[0].written_ms, before.copies[0].written_ms);
     assert_int_equal(store_inventory_erase_folder(sim_store_of(site->store, NULL), &(struct store_call){0},
                                                   copies_of(rig, "orders", STORE_KIND_DATA).text),
                      STATUS_OK);
-    return rig;
-}
-
-static void a_requested_backup_replaces_a_lost_one(void **state)
-{
-    struct rig *rig = orders_with_lost_backup(*state, 7);
-
     back_up_now(rig);
     restore_newest(rig);
     expect_log(rig, "old", 3, 0, 7);
 }
 
-static void an_emptying_replaces_a_lost_backup(void **state)
+/* The newest backup has every record, and the store has gone down since. */
+static struct rig *backed_up_orders_without_store(struct site *site)
 {
-    struct rig *rig = orders_with_lost_backup(*state, 7);
+    struct rig *rig = orders_with(site, 7);
+
+    back_up_now(rig);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
+    return rig;
+}
+
+static void emptying_a_backed_up_topic_needs_no_store(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = backed_up_orders_without_store(site);
+    const uint64_t begun_ns = sim_now_ns(site->world);
 
     empty_manually(rig);
-    expect_removed_and_restorable(rig, 7);
+    const struct delete_records_response *response = rig->call.response;
+
+    assert_null(response->topics->partitions->backup_gap.data);
+    assert_int_equal(response->topics->partitions->copied_ms, listed(rig, "orders").copies[0].written_ms);
+    assert_true(sim_now_ns(site->world) - begun_ns < NS_PER_SECOND);
 }
 
-static void a_changed_retention_replaces_a_lost_backup(void **state)
+static void deleting_a_backed_up_topic_needs_no_store(void **state)
 {
-    struct rig *rig = orders_with_lost_backup(*state, 7);
+    struct rig *rig = backed_up_orders_without_store(*state);
+    const struct delete_topics_response *response = ask(
+        rig, to_any_node(), API_DELETE_TOPICS, 5,
+        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
+        delete_topics_error);
+
+    assert_true(response->responses->backed_up);
+}
+
+static void a_changed_retention_of_a_backed_up_topic_needs_no_store(void **state)
+{
+    struct rig *rig = backed_up_orders_without_store(*state);
 
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    expect_removed_and_restorable(rig, 7);
-}
-
-static void a_deletion_replaces_a_lost_backup(void **state)
-{
-    struct rig *rig = orders_with_lost_backup(*state, 7);
-
-    delete_and_undelete(rig);
-    expect_log(rig, "orders", 3, 0, 7);
+    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
+    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
 }
 
 static void a_restored_topic_is_not_compacted(void **state)
@@ -354,6 +357,7 @@ static void an_undelete_shortens_the_life_of_no_backup(void **state)
 {
     struct site *site = *state;
     struct rig *rig = orders_with(site, 7);
+    const struct uuid id = id_of(rig, "orders");
 
     configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
     configure(rig, CONFIG_TOPIC, "orders", "remote.undelete.ms", "15000");
@@ -361,7 +365,11 @@ static void an_undelete_shortens_the_life_of_no_backup(void **state)
     const int64_t before_ms = listed(rig, "orders").copies[0].written_ms + 1;
 
     sim_run_for(site->world, SETTLE_NS);
-    delete_and_undelete(rig);
+    ask(rig, to_any_node(), API_DELETE_TOPICS, 5,
+        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
+        delete_topics_error);
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(site->world, 20 * SETTLE_NS);
     assert_true(tier_kept_copies_expiry(image_of(rig), id_of(rig, "orders")) > before_ms + 86400000);
 }
 
@@ -488,9 +496,9 @@ int main(void)
         TEST(a_restore_notices_a_manifest_that_has_vanished),
         TEST(the_leader_replaces_a_backup_that_a_restore_has_found_damaged),
         TEST(a_requested_backup_replaces_a_lost_one),
-        TEST(an_emptying_replaces_a_lost_backup),
-        TEST(a_changed_retention_replaces_a_lost_backup),
-        TEST(a_deletion_replaces_a_lost_backup),
+        TEST(emptying_a_backed_up_topic_needs_no_store),
+        TEST(deleting_a_backed_up_topic_needs_no_store),
+        TEST(a_changed_retention_of_a_backed_up_topic_needs_no_store),
         TEST(a_restored_topic_is_not_compacted),
         TEST(an_undelete_shortens_the_life_of_no_backup),
         TEST(a_damaged_data_object_gives_the_previous_backup),
