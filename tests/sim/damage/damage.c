@@ -148,7 +148,8 @@ static bool topic_is_safe(const struct damage *damage, const struct image *image
            (!damage->ledger->cached || (name.size > 2 && memcmp(name.data, "__", 2) == 0));
 }
 
-/* The offset below which another replica in sync has the committed records durably; -1: none is known to. */
+/* The offset below which another replica in sync has the committed records durably; -1: none is known to. A replica
+ * that has yet to follow the reversal of a mirror does not count, because it may have to discard its whole log. */
 static int64_t committed_elsewhere(const struct damage *damage, const struct incident *incident,
                                    const struct partition_image *row)
 {
@@ -158,7 +159,7 @@ static int64_t committed_elsewhere(const struct damage *damage, const struct inc
         const struct partition *other =
             peek_replica(damage->scene->cluster, row->isr[i], incident->topic_id, incident->partition);
 
-        if (other != NULL && row->isr[i] != node_id(incident->node)) {
+        if (other != NULL && row->isr[i] != node_id(incident->node) && !partition_has_doomed_tail(other)) {
             committed = int64_max(committed, int64_min(other->high_watermark, other->log->sync.durable_end));
         }
     }
