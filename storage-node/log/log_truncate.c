@@ -161,7 +161,10 @@ static enum status log_set_end(struct partition_log *log, int64_t offset)
     log_due_cut(log, offset);
     log_forget_positions(log);
     log_transactions_cut(log, offset);
-    log->integrity.opened_damaged |= log_damage_from(log, log->log_start) != NULL; /* the snapshot may be missing */
+    const bool damaged = log_damage_from(log, log->log_start) != NULL;
+
+    log->integrity.opened_damaged |= damaged; /* the snapshot may be missing */
+    log->integrity.guessed_epoch &= damaged;  /* a repair has cut the damage, and the guess after it */
     return log_load_producers(log, offset);
 }
 

@@ -85,6 +85,7 @@ else()
     sim_seeds(search steady 1..60 23..23) # that one has failed once
     sim_seeds(search mirror 1..40)
     sim_seeds(search mirror 314..314) # a follower diverges where the leader's damage hides the start of an epoch
+    sim_seeds(search mirror 1456..1456) # a damaged leader refuses its eligible follower at a guessed start of an epoch
     sim_seeds(search mirror 815097015..815097015) # a recovery replays an abort whose records compaction has removed
     sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)

@@ -210,14 +210,15 @@ void replica_repair_end(struct partition *partition)
     repair_free(partition);
 }
 
-/* An intact eligible replica joins the ISR by itself unless it needs the damaged records. Resigning to it any earlier
- * would let two damaged replicas elect each other for ever. */
+/* An intact eligible replica joins the ISR by itself unless it needs the damaged records, or its log may end at a
+ * guessed start of an epoch. Resigning to it any earlier would let two damaged replicas elect each other for ever. */
 static bool repair_has_successor(const struct replica_repair *repair)
 {
     const struct partition *partition = repair->partition;
+    const bool blocks_followers = repair->damage.to > partition->high_watermark ||
+                                  partition_log_guesses_epoch_start(partition->log, partition->high_watermark);
 
-    return partition->role.isr_count > 1 ||
-           (partition->role.has_eligible && repair->damage.to > partition->high_watermark);
+    return partition->role.isr_count > 1 || (partition->role.has_eligible && blocks_followers);
 }
 
 /* Whether writes go on without this replica, or no waiting would achieve that. */

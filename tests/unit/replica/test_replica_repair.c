@@ -2,6 +2,7 @@
 #include "tests/unit/fixtures/replicas.h"
 
 #include "common/base/memory.h"
+#include "storage-node/log/log_state.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/replica/remote_log.h"
 
@@ -102,6 +103,20 @@ static void a_damaged_leader_resigns_only_to_another_replica(void **state)
     assert_int_equal(resignations, 0);
     set_role(partition, 0, 2, false);
     assert_int_equal(state_of(*state), REPAIR_WAITING);
+    assert_true(resignations > 0);
+}
+
+/* The leader would refuse the fetches of a follower whose log ends there, so that one could never join the ISR. */
+static void a_leader_that_guesses_an_epoch_at_its_end_resigns_to_an_eligible_replica(void **state)
+{
+    struct partition *partition = damaged_leader(*state);
+
+    partition->high_watermark = partition_log_end_offset(partition->log);
+    partition->role.has_eligible = true;
+    assert_int_equal(state_of(*state), REPAIR_NO_SOURCE);
+    assert_int_equal(resignations, 0);
+    partition->log->integrity.guessed_epoch = true;
+    assert_int_equal(state_of(*state), REPAIR_NO_SOURCE);
     assert_true(resignations > 0);
 }
 
@@ -305,6 +320,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(a_damaged_leader_resigns_only_to_another_replica),
+        TEST(a_leader_that_guesses_an_epoch_at_its_end_resigns_to_an_eligible_replica),
         TEST(a_damaged_follower_keeps_following_while_the_isr_needs_it),
         TEST(records_are_discarded_once_the_metadata_shows_the_loss),
         TEST(records_stay_if_the_verified_leader_is_replaced_meanwhile),

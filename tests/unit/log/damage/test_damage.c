@@ -384,6 +384,13 @@ static void an_epoch_that_only_a_batch_after_damage_tells_has_a_guessed_start(vo
         start_as_leader(world, STOP_POWER);
         assert_int_equal(partition_log_guesses_epoch_start(world->log, 7), !known);
         assert_false(partition_log_guesses_epoch_start(world->log, 6));
+        /* A repair replaces the guess, so later damage at the same place hides no epoch. */
+        assert_int_equal(partition_log_truncate(world->log, 4), STATUS_OK);
+        world_fill(world, 9, 100);
+        flip(world, 6, 48);
+        scrub(world, 1);
+        assert_true(partition_log_damage(world->log, NULL));
+        assert_false(partition_log_guesses_epoch_start(world->log, 7));
     }
 }
 
