@@ -7,8 +7,8 @@ import urllib.request
 
 import pytest
 from components import MACHINES
-from release import Release, api, role_of, run, wait_for
-from testbed import SELF
+from release import Release, role_of, run, wait_for
+from testbed import SELF, machine
 from writer import create_topic, ledger, read_topic
 
 pytestmark = pytest.mark.alone
@@ -27,7 +27,7 @@ def release(testbed):
 def crowded_machines(release):
     """Those with two controllers or two nodes."""
     places = collections.Counter((pod["spec"].get("nodeName"), role_of(pod)) for pod in release.servers().values())
-    return {machine for (machine, _), count in places.items() if count > 1}
+    return {name for (name, _), count in places.items() if count > 1}
 
 
 @contextlib.contextmanager
@@ -39,10 +39,10 @@ def powered_off(number):
         run(*SELF, "start", number)
 
 
-def ready_endpoints(release, service):
-    slices = api(f"/apis/discovery.k8s.io/v1/namespaces/{release.namespace}/endpointslices"
-                 f"?labelSelector=kubernetes.io/service-name={service}")["items"]
-    return [each["addresses"][0] for one in slices for each in one["endpoints"] if each["conditions"]["ready"]]
+def routed_addresses(release, service):
+    """Where machine 1 sends the Service's connections. Its kube-proxy follows the EndpointSlices up to a second late."""
+    rules = run("nsenter", "--all", f"--target={machine(1).init()}", "nft", "list", "table", "ip", "kube-proxy").stdout
+    return set(re.findall(rf"goto endpoint-\w+-{release.namespace}/{service}/tcp/\S*__([\d.]+)/", rules))
 
 
 def test_a_dead_machine_fails_no_request_once_kubernetes_knows(release):
@@ -60,7 +60,7 @@ def test_a_dead_machine_fails_no_request_once_kubernetes_knows(release):
     # The tests reach Services through machine 1. A failover is allowed more time than an orderly restart.
     with ledger(release, "ledger", longest_write=60), powered_off(3):
         wait_for("Kubernetes to notice", lambda: not release.ready() & set(victims))
-        wait_for("the Service to follow", lambda: len(ready_endpoints(release, service)) == 2)
+        wait_for("the Service to follow", lambda: len(routed_addresses(release, service)) == 2)
         assert [number for number in range(REQUESTS) if not registry_responds()] == []
         survivor = min(release.ready())
         for _ in range(REQUESTS):
