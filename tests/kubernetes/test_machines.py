@@ -40,7 +40,7 @@ def powered_off(number):
 
 
 def routed_addresses(release, service):
-    """Where machine 1 sends the Service's connections. Its kube-proxy follows the EndpointSlices up to a second late."""
+    """Where machine 1 sends the Service's connections. Its kube-proxy can follow the EndpointSlices a second late."""
     rules = run("nsenter", "--all", f"--target={machine(1).init()}", "nft", "list", "table", "ip", "kube-proxy").stdout
     return set(re.findall(rf"goto endpoint-\w+-{release.namespace}/{service}/tcp/\S*__([\d.]+)/", rules))
 
