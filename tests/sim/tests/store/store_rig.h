@@ -173,6 +173,21 @@ static inline void empty_manually(struct rig *rig)
         delete_records_error);
 }
 
+static inline const struct delete_records_response_topics_partitions *last_trim(const struct rig *rig)
+{
+    return ((const struct delete_records_response *)rig->call.response)->topics->partitions;
+}
+
+static inline const struct delete_topics_response_responses *delete_by_name(struct rig *rig, int16_t version)
+{
+    const struct delete_topics_request request = {
+        .topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
+    const struct delete_topics_response *response =
+        ask(rig, to_any_node(), API_DELETE_TOPICS, version, &request, delete_topics_error);
+
+    return response->responses;
+}
+
 /* -1: the group has none. */
 static inline int64_t committed(struct rig *rig, const char *topic)
 {

@@ -316,22 +316,16 @@ static void emptying_a_backed_up_topic_needs_no_store(void **state)
     const uint64_t begun_ns = sim_now_ns(site->world);
 
     empty_manually(rig);
-    const struct delete_records_response *response = rig->call.response;
-
-    assert_null(response->topics->partitions->backup_gap.data);
-    assert_int_equal(response->topics->partitions->copied_ms, listed(rig, "orders").copies[0].written_ms);
+    assert_null(last_trim(rig)->backup_gap.data);
+    assert_int_equal(last_trim(rig)->copied_ms, listed(rig, "orders").copies[0].written_ms);
     assert_true(sim_now_ns(site->world) - begun_ns < NS_PER_SECOND);
 }
 
 static void deleting_a_backed_up_topic_needs_no_store(void **state)
 {
     struct rig *rig = backed_up_orders_without_store(*state);
-    const struct delete_topics_response *response = ask(
-        rig, to_any_node(), API_DELETE_TOPICS, 5,
-        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
-        delete_topics_error);
 
-    assert_true(response->responses->backed_up);
+    assert_true(delete_by_name(rig, 5)->backed_up);
 }
 
 static void a_changed_retention_of_a_backed_up_topic_needs_no_store(void **state)
@@ -365,9 +359,7 @@ static void an_undelete_shortens_the_life_of_no_backup(void **state)
     const int64_t before_ms = listed(rig, "orders").copies[0].written_ms + 1;
 
     sim_run_for(site->world, SETTLE_NS);
-    ask(rig, to_any_node(), API_DELETE_TOPICS, 5,
-        &(struct delete_topics_request){.topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
-        delete_topics_error);
+    (void)delete_by_name(rig, 5);
     send_change(rig, tier_change_of(TIER_UNDELETE, id));
     sim_run_for(site->world, 20 * SETTLE_NS);
     assert_true(tier_kept_copies_expiry(image_of(rig), id_of(rig, "orders")) > before_ms + 86400000);

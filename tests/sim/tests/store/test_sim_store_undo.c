@@ -25,20 +25,6 @@ static uint64_t stored_bytes(const struct site *site, const char *topic, enum st
     return bytes;
 }
 
-static const struct delete_topics_response_responses *delete_by_name(struct rig *rig, int16_t version)
-{
-    const struct delete_topics_request request = {
-        .topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
-
-    return ((const struct delete_topics_response *)ask(rig, to_any_node(), API_DELETE_TOPICS, version, &request,
-                                                       delete_topics_error))->responses;
-}
-
-static const struct delete_records_response_topics_partitions *last_trim(const struct rig *rig)
-{
-    return ((const struct delete_records_response *)rig->call.response)->topics->partitions;
-}
-
 /* Writes for so many hours, and returns when the last records are copied. */
 static void grow(struct rig *rig, int hours, int32_t records)
 {
