@@ -145,6 +145,10 @@ class Cluster:
         pathlib.Path(self.directory, '.local/links/old.properties').write_text(f'bootstrap.servers={source}\n')
         self.run('mirror', 'add', 'old', 'payments')
 
+    def write_record(self):
+        """A partition is among the busiest, and has their metrics, only for a few seconds after a write."""
+        self.run('produce', 'orders', text='recent\n')
+
     def check_queries(self, families):
         queries = self.run('generate', 'alerts') + self.run('generate', 'grafana')
         names = {name.removesuffix('_bucket') for name in re.findall(r'\b(?:millrace|kafka|process)_\w+', queries)}
@@ -162,6 +166,7 @@ def collect(programs):
             cluster.exercise()
             deadline = time.monotonic() + SECONDS
             while True:
+                cluster.write_record()
                 families = scrape(ports)
                 missing = sorted(declared.union(families) - {name for name in families if families[name].samples})
                 if not missing:
