@@ -178,10 +178,11 @@ static inline const struct delete_records_response_topics_partitions *last_trim(
     return ((const struct delete_records_response *)rig->call.response)->topics->partitions;
 }
 
-static inline const struct delete_topics_response_responses *delete_by_name(struct rig *rig, int16_t version)
+static inline const struct delete_topics_response_responses *delete_by_name(struct rig *rig, struct string name,
+                                                                            int16_t version)
 {
     const struct delete_topics_request request = {
-        .topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
+        .topic_names = &name, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
     const struct delete_topics_response *response =
         ask(rig, to_any_node(), API_DELETE_TOPICS, version, &request, delete_topics_error);
 

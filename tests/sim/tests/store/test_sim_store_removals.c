@@ -325,7 +325,7 @@ static void deleting_a_backed_up_topic_needs_no_store(void **state)
 {
     struct rig *rig = backed_up_orders_without_store(*state);
 
-    assert_true(delete_by_name(rig, 5)->backed_up);
+    assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
 }
 
 static void a_changed_retention_of_a_backed_up_topic_needs_no_store(void **state)
@@ -359,7 +359,7 @@ static void an_undelete_shortens_the_life_of_no_backup(void **state)
     const int64_t before_ms = listed(rig, "orders").copies[0].written_ms + 1;
 
     sim_run_for(site->world, SETTLE_NS);
-    (void)delete_by_name(rig, 5);
+    (void)delete_by_name(rig, rig->topic, 5);
     send_change(rig, tier_change_of(TIER_UNDELETE, id));
     sim_run_for(site->world, 20 * SETTLE_NS);
     assert_true(tier_kept_copies_expiry(image_of(rig), id_of(rig, "orders")) > before_ms + 86400000);
@@ -423,9 +423,7 @@ static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
                                                                  .slow_ns = 3 * NS_PER_SECOND});
     run(rig, start_waiting_deletion);
     sim_run_for(site->world, 100 * NS_PER_MS);
-    ask(&other, to_any_node(), API_DELETE_TOPICS, 5,
-        &(struct delete_topics_request){.topic_names = &other.topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS},
-        delete_topics_error);
+    (void)delete_by_name(&other, other.topic, 5);
     create_topic(&other, "prices", NULL);
     assert_non_null(image_topic_by_name(image_of(rig), STRING("orders")));
     sim_run_for(site->world, 10 * SETTLE_NS);

@@ -458,12 +458,9 @@ static void a_missing_marker_is_replaced_only_while_no_topic_needs_the_store(voi
 /* Returns its id. */
 static struct uuid delete_topic(struct rig *rig, const char *name)
 {
-    struct string topic = string_of(name);
-    const struct delete_topics_request deletion = {
-        .topic_names = &topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
     const struct uuid id = id_of(rig, name);
 
-    ask(rig, to_any_node(), API_DELETE_TOPICS, 5, &deletion, delete_topics_error);
+    (void)delete_by_name(rig, string_of(name), 5);
     sim_run_for(rig->scene.world, SETTLE_NS);
     return id;
 }

@@ -134,7 +134,7 @@ static void an_old_client_deletes_a_tiered_topic_with_a_lag(void **state)
     const struct uuid id = id_of(rig, "events");
 
     produce(rig, 0, 7, 0);
-    (void)delete_by_name(rig, 1);
+    (void)delete_by_name(rig, rig->topic, 1);
     assert_true(uuid_is_zero(tier_backup_requested_at(image_of(rig), 0)));
     send_change(rig, tier_change_of(TIER_UNDELETE, id));
     sim_run_for(site->world, SETTLE_NS);
@@ -159,7 +159,7 @@ static void a_store_that_is_down_or_full_only_delays_deletions(void **state)
         delete_records(rig, 2);
         assert_int_equal(last_trim(rig)->low_watermark, 2);
         assert_true(last_trim(rig)->copied_ms == 0 && last_trim(rig)->backup_gap.size > 0);
-        const struct delete_topics_response_responses *deleted = delete_by_name(rig, 5);
+        const struct delete_topics_response_responses *deleted = delete_by_name(rig, rig->topic, 5);
 
         assert_true(!deleted->backed_up && string_starts_with(deleted->backup_gap, STRING("in 1 of 1 partitions")));
         assert_true(sim_now_ns(site->world) - begun_ns < (2 * BACKUP_WAIT_MS + 1000) * NS_PER_MS);
