@@ -108,10 +108,21 @@ static void write_refusal(struct exchange *exchange, unsigned code, const char *
     }
 }
 
+static struct http_workers *workers_of(const struct exchange *exchange)
+{
+    return exchange->claimed ? exchange->request.server->workers : exchange->request.server->pages;
+}
+
+/* Status 503 lets a client or a load balancer turn to another server, whereas 429 tells it to slow down. */
 static void write_busy(struct exchange *exchange)
 {
-    write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
-                  "The server is busy with other requests; try again.");
+    if (http_workers_are_paused(workers_of(exchange))) {
+        write_refusal(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",
+                      "The server is stopping, or is changing its certificate; try again.");
+    } else {
+        write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
+                      "The server is busy with other requests; try again.");
+    }
 }
 
 /* Counts `size` more bytes for the exchange, unless there is no room for them. */
@@ -344,8 +355,7 @@ static enum MHD_Result exchange_submit(struct exchange *exchange)
                                       .accepted = exchange_suspend,
                                       .run = exchange_run,
                                       .displaced = exchange_displaced};
-    if (!exchange->overflowed &&
-        http_workers_submit(exchange->claimed ? request->server->workers : request->server->pages, &exchange->job)) {
+    if (!exchange->overflowed && http_workers_submit(workers_of(exchange), &exchange->job)) {
         return MHD_YES;
     }
     write_busy(exchange);

@@ -77,7 +77,8 @@ struct http_options {
  * STATUS_NO_DESCRIPTORS, STATUS_TLS_FAILED (the library refuses the key or certificate), ... */
 MUST_USE enum status http_server_start(const struct http_options *options, struct http_server **server);
 uint16_t http_server_port(const struct http_server *server);
-/* Cancels the requests that are being handled and waits for them, closes all connections. NULL is allowed. */
+/* Cancels the requests that are being handled and waits for them, then closes all connections. Meanwhile, a request
+ * that needs a worker gets 503. NULL is allowed. */
 void http_server_stop(struct http_server *server);
 
 /* The query parameter `name`: "" if it has no value, NULL if it is absent. Borrowed for the request. */

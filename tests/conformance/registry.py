@@ -119,6 +119,7 @@ class Open(RegistryCluster):
                 for name in (f'L{writer}_{number}' for number in itertools.count()):
                     response, body = api.exchange(f'POST /subjects/{name}/versions', record(name))
                     if response.status != 503:
+                        expect(f'the status of a registration ({body})', 200, response.status)
                         given.append((f'GET /schemas/ids/{body["id"]}', record(name)))
 
         with concurrent.futures.ThreadPoolExecutor(8) as pool:

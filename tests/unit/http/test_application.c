@@ -11,6 +11,7 @@
 
 #include <arpa/inet.h>
 #include <poll.h>
+#include <pthread.h>
 #include <semaphore.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -256,10 +257,40 @@ static void a_caller_that_fills_the_queue_gives_way(void **state)
     }
 }
 
+static void *stop(void *server)
+{
+    http_server_stop(server);
+    return NULL;
+}
+
+/* The blocked page keeps the stop from closing the connections. */
+static void a_request_during_a_stop_gets_503(void **state)
+{
+    struct http_server *server = start_with(12);
+    pthread_t stopper;
+
+    (void)state;
+    sem_init(&page_may_end, 0, 0);
+    const int late = send_request(server, "GET /app/x HTTP/1.0\r\n");
+    const int running[] = {send_request(server, WAIT_REQUEST), send_request(server, "GET /costly HTTP/1.0\r\n\r\n")};
+
+    sem_wait(&begun);
+    sem_wait(&begun);
+    assert_int_equal(pthread_create(&stopper, NULL, stop, server), 0);
+    sem_wait(&cancelled);
+    assert_int_equal(send(late, "\r\n", 2, MSG_NOSIGNAL), 2);
+    expect_response(late, " 503 ");
+    sem_post(&page_may_end);
+    assert_int_equal(pthread_join(stopper, NULL), 0);
+    close(running[0]);
+    close(running[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(bodies_are_limited),
                                        cmocka_unit_test(probes_pass_busy_workers),
+                                       cmocka_unit_test(a_request_during_a_stop_gets_503),
                                        cmocka_unit_test(slow_clients_give_way),
                                        cmocka_unit_test(a_burst_above_the_limit_is_served),
                                        cmocka_unit_test(a_page_that_blocks_delays_no_probe),
