@@ -4,7 +4,7 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { inTab, SHOTS } from "./browser.mjs";
 import { eventually, ROOT } from "./cluster.mjs";
-import { troubledWorld, world } from "./world.mjs";
+import { movingWorld, troubledWorld, world } from "./world.mjs";
 
 /** By name: the address, and text that shows that the screen has the cluster's real state. */
 const SCREENS = {
@@ -27,7 +27,6 @@ const SCREENS = {
     "node-down": ["nodes/3", "Node 3 is fenced"],
     "node-settings": ["nodes/2/settings?search=replication", "This node", "50000"],
     disks: ["disks", "Node 2", "Online"],
-    reassignments: ["reassignments", "archive-0", /of 2\d\.\d MiB/, /^\d+ (h|min|s)/],
     quorum: ["quorum", "Controller 103", "Leader", "3 / 3"],
     events: ["events?search=node%203", /node 3/i],
     users: ["users", "alice", "SCRAM-SHA-512"],
@@ -35,9 +34,10 @@ const SCREENS = {
     quotas: ["quotas", "user alice", "10.0 MiB/s", "25%"],
     clients: ["clients", "web-frontend"],
 };
+const REASSIGNMENTS = ["reassignments", "archive-0", /of 2\d\.\d MiB/, /^\d+ (h|min|s)/];
 
-const visit = (name, [address, ...texts]) =>
-    inTab(troubledWorld, async (tab) => {
+const visit = (name, [address, ...texts], getCluster = troubledWorld) =>
+    inTab(getCluster, async (tab) => {
         await tab.go(address);
         for (const text of texts) await tab.see(text, tab.main);
         await tab.inspect(name);
@@ -56,10 +56,11 @@ const portrait = inTab(world, async (tab) => {
 export const screenTests = Object.fromEntries([
     ...(process.argv.includes("--readme") ? [["the picture for the manual", portrait]] : []),
     ...Object.entries(SCREENS).map(([name, screen]) => [name, visit(name, screen)]),
+    ["reassignments", visit("reassignments", REASSIGNMENTS, movingWorld)],
 ]);
 
 export const homeTests = {
-    "the verdict names the dead node, and the plots move": inTab(troubledWorld, async (tab) => {
+    "the verdict names the dead node, and the plots move": inTab(movingWorld, async (tab) => {
         await tab.go("");
         await tab.see(/node 3 is fenced/i, tab.page.getByRole("heading", { level: 1 }));
         for (const text of ["2 / 3", "Work in progress", "page-views-", "fraud-check", "web-frontend"])

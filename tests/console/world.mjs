@@ -1,8 +1,10 @@
 // The cluster that most tests share: a small shop with steady, light load, and later a node that is killed.
+// On a busy machine the tests use it for half an hour, so its retries and its transaction last a day.
 import assert from "node:assert/strict";
 import { eventually, lazy, startCluster } from "./cluster.mjs";
 
 const TICK_MS = 250;
+const DAY_MS = 86_400_000;
 const PRODUCTS = ["kettle", "lamp", "notebook", "umbrella", "teapot"];
 
 export const lines = (count, line) => Array.from({ length: count }, (_, i) => `${line(i)}\n`).join("");
@@ -40,7 +42,7 @@ async function createArchive(cluster) {
 
 /** A queue with two dead letters, a scheduled record, and a key whose first record waits for a retry. */
 async function createQueue(cluster) {
-    await cluster.run("queue create invoices -p 2 -r 3 --ordered --backoff 15m");
+    await cluster.run("queue create invoices -p 2 -r 3 --ordered --backoff 1d --max-backoff 1d");
     await cluster.run("produce invoices -K |", lines(2, order));
     await cluster.run("consume invoices --queue -c 2 --ack reject");
     await cluster.run("produce invoices -k customer-7 -p 0", lines(4, String));
@@ -50,7 +52,7 @@ async function createQueue(cluster) {
 }
 
 export const world = lazy(async () => {
-    const cluster = await startCluster("--controllers 3 --nodes 3");
+    const cluster = await startCluster(`--controllers 3 --nodes 3 --set transaction.max.timeout.ms=${DAY_MS}`);
     await createArchive(cluster);
     await cluster.run("topic create orders page-views -p 6 -r 3");
     await cluster.run("topic create payments shipments -p 3 -r 3 -c retention.ms=2592000000");
@@ -71,26 +73,27 @@ export const world = lazy(async () => {
     return cluster;
 });
 
-/** A throttled reassignment that outlasts the tests. */
-async function startSlowMove(cluster) {
-    await cluster.run("config set node 2 follower.replication.throttled.rate=50000");
-    await cluster.run("config set topic archive follower.replication.throttled.replicas=*");
-    await moveTo(cluster, "archive", [2]);
-}
-
 function moveTo(cluster, topic, replicas) {
     return cluster.run("move apply -", JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, replicas }] }));
 }
 
-/** The same cluster with a reassignment and a transaction in progress, and node 3 killed. */
+/** The same cluster with a throttle, a transaction in progress, and node 3 killed. */
 export const troubledWorld = lazy(async () => {
     const cluster = await world();
-    await startSlowMove(cluster);
+    await cluster.run("config set node 2 follower.replication.throttled.rate=50000");
     // kcat commits when its input ends, and reads that input in blocks.
-    const transaction = "-X transactional.id=shipping-1 -X transaction.timeout.ms=600000";
+    const transaction = `-X transactional.id=shipping-1 -X transaction.timeout.ms=${DAY_MS}`;
     cluster.start(`-b ${cluster.bootstrap} -P -t shipments ${transaction}`, "kcat").stdin.write(lines(100, order));
     await eventually(async () => assert.equal((await cluster.get("transactions")).items[0].state, "Ongoing"));
     await cluster.run("dev kill node 3");
     await eventually(async () => assert.equal((await cluster.get("nodes")).items[2].state, "down"));
+    return cluster;
+});
+
+/** The troubled cluster with a reassignment, which ends after eight minutes. Its tests must follow each other. */
+export const movingWorld = lazy(async () => {
+    const cluster = await troubledWorld();
+    await cluster.run("config set topic archive follower.replication.throttled.replicas=*");
+    await moveTo(cluster, "archive", [2]);
     return cluster;
 });
