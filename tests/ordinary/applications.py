@@ -7,6 +7,7 @@ A record's value begins with its stamp: the time of the machine's monotonic cloc
 import itertools
 import json
 import os
+import signal
 import sys
 import threading
 import time
@@ -139,7 +140,14 @@ def work():
                 tolerate(exception)
 
 
+def print_positions(*_):
+    """Shows which call of the client, if any, does not return."""
+    frames = sys._current_frames().values()
+    print('the threads are in', *(f'{frame.f_code.co_name}:{frame.f_lineno}' for frame in frames), file=sys.stderr)
+
+
 def run():
+    signal.signal(signal.SIGUSR1, print_positions)
     threading.excepthook = lambda thread: report('fail', ''.join(traceback.format_exception(thread.exc_value)))
     threads = [threading.Thread(target=target, daemon=True) for target in (produce, transact, consume, work)]
     for thread in threads:

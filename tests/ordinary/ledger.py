@@ -54,7 +54,8 @@ class Ledger:
             records[:] = [record for record in records if is_needed(name, record)]
 
     def stalled(self, stamp, topics):
-        """Describes the partitions that have taken no write since `stamp`, or whose consumer lacks earlier records."""
+        """Describes the partitions that have taken no write since `stamp`, or whose consumer lacks earlier records.
+        A consumer is "without" an offset if it has received later ones."""
         found = []
         for topic, number in itertools.product(topics, range(PARTITIONS)):
             records, handled = self.records[topic, number], self.handled.get((topic, number))
@@ -62,7 +63,8 @@ class Ledger:
             if first is None:
                 found.append(f'writes to {topic}-{number}')
             elif handled is not None and (left := [one for one in records[:first + 1] if one.stamp not in handled]):
-                found.append(f'the consumer of {topic}-{number} at offset {left[0].offset}')
+                state = 'without' if max(handled, default=0) > left[0].stamp else 'at'
+                found.append(f'the consumer of {topic}-{number} {state} offset {left[0].offset}')
             elif topic == PLAIN and self.committed.get(number, 0) <= records[first].offset:
                 found.append(f'commits for {topic}-{number}')
         return found
