@@ -65,20 +65,27 @@ def reboots(team):
         team.primary.await_healthy()
 
 
-def boot_two_first(team, topics):
+def boot_two_first(team, topics, stopped_last=None):
     late, *others = team.shuffled(team.primary.machines)
     for machine in others:
         machine.boot()
-    team.workload.progress(topics)
+    if late is stopped_last:
+        # librdkafka forgets the nodes that Metadata omits, so it may know only the one that stays down. Version 2.16
+        # does not always return to its bootstrap servers then (docs/kafka-users.md).
+        team.workload.kill()
+        team.workload.start(team.primary, topics)
+    else:
+        team.workload.progress(topics)
     return late
 
 
 def shutdown(team):
     """All machines are shut down in one order, and boot in another."""
-    for machine in team.shuffled(team.primary.machines):
+    machines = team.shuffled(team.primary.machines)
+    for machine in machines:
         machine.shut_down()
     # With min.insync.replicas=1, the last node to stop has committed records alone, and the others must wait for it.
-    boot_two_first(team, [topic for topic in TOPICS if topic != ONE_IN_SYNC]).boot()
+    boot_two_first(team, [topic for topic in TOPICS if topic != ONE_IN_SYNC], machines[-1]).boot()
 
 
 def power_failure(team):

@@ -2,13 +2,26 @@
 import collections
 import json
 import os
+import signal
 import subprocess
 import threading
 import time
 
 import clients
 from cluster import await_equal
-from ledger import COMPACTED, ONE_IN_SYNC, PARTITIONS, PLAIN, QUEUE, TIERED, TOPICS, TRANSACTIONAL, Ledger, Record
+from ledger import (
+    COMPACTED,
+    GROUP,
+    ONE_IN_SYNC,
+    PARTITIONS,
+    PLAIN,
+    QUEUE,
+    TIERED,
+    TOPICS,
+    TRANSACTIONAL,
+    Ledger,
+    Record,
+)
 from suite import HANG_SECONDS, Failure, command, expect
 
 CONFIGS = {PLAIN: [], ONE_IN_SYNC: ['min.insync.replicas=1'], TRANSACTIONAL: [], COMPACTED: ['cleanup.policy=compact'],
@@ -31,15 +44,16 @@ class Workload:
         self.log = os.path.join(directory, 'applications.log')
         self.ledger = Ledger()
         self.lock = threading.Lock()  # of the ledger
-        self.process = self.listener = None
+        self.site = self.process = self.listener = None
 
-    def start(self, site):
+    def start(self, site, topics=TOPICS):
+        self.site = site
         with open(self.log, 'ab') as log:
             self.process = subprocess.Popen([*self.program, 'run', site.bootstrap], stdin=subprocess.PIPE,
                                             stdout=subprocess.PIPE, stderr=log, env=environment_for(site))
         self.listener = threading.Thread(target=self.listen, daemon=True)
         self.listener.start()
-        self.progress()
+        self.progress(topics)
 
     def listen(self):
         for method, *arguments in map(json.loads, self.process.stdout):
@@ -75,7 +89,21 @@ class Workload:
                 return self.ledger.stalled(now, topics)
 
         now = time.monotonic_ns()
-        await_equal('progress', [], stalled)
+        try:
+            await_equal('progress', [], stalled)
+        except Failure as failure:
+            raise Failure('\n'.join([str(failure), *self.evidence()])) from None
+
+    def evidence(self):
+        """Lines that tell a fault of the cluster from one of the client, for a run whose files are not kept."""
+        self.process.send_signal(signal.SIGUSR1)
+        try:
+            group = self.site.run('group', 'describe', GROUP)
+        except Failure as failure:
+            group = str(failure)
+        with open(self.log, errors='replace') as log:
+            client = [line.rstrip() for line in log if 'Connection refused' not in line]
+        return [*group.splitlines()[:10], *client[-6:]]
 
     def read(self, site, ends):
         """The committed records of [[topic, partition, minimum end], ...], by partition."""
