@@ -119,6 +119,7 @@ static void write_busy(struct exchange *exchange)
     if (http_workers_are_paused(workers_of(exchange))) {
         write_refusal(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",
                       "The server is stopping, or is changing its certificate; try again.");
+        http_response_add_header(&exchange->answer, MHD_HTTP_HEADER_RETRY_AFTER, "1");
     } else {
         write_refusal(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
                       "The server is busy with other requests; try again.");

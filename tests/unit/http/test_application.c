@@ -271,15 +271,19 @@ static void a_request_during_a_stop_gets_503(void **state)
 
     (void)state;
     sem_init(&page_may_end, 0, 0);
-    const int late = send_request(server, "GET /app/x HTTP/1.0\r\n");
+    const int late[] = {send_request(server, "GET /app/x HTTP/1.0\r\n"),
+                        send_request(server, "GET /app/x HTTP/1.0\r\n")};
     const int running[] = {send_request(server, WAIT_REQUEST), send_request(server, "GET /costly HTTP/1.0\r\n\r\n")};
 
     sem_wait(&begun);
     sem_wait(&begun);
     assert_int_equal(pthread_create(&stopper, NULL, stop, server), 0);
     sem_wait(&cancelled);
-    assert_int_equal(send(late, "\r\n", 2, MSG_NOSIGNAL), 2);
-    expect_response(late, " 503 ");
+    for (size_t i = 0; i < ARRAY_COUNT(late); i++) {
+        assert_int_equal(send(late[i], "\r\n", 2, MSG_NOSIGNAL), 2);
+    }
+    expect_response(late[0], " 503 ");
+    expect_response(late[1], "\r\nRetry-After: 1\r\n");
     sem_post(&page_may_end);
     assert_int_equal(pthread_join(stopper, NULL), 0);
     close(running[0]);
