@@ -83,7 +83,7 @@ double balance_replica_load(const struct reassignment_row *row, bool leads);
 const char *balance_reason_name(enum balance_reason reason);
 /* A static clause for operators, about the node that the step moves away from. */
 const char *balance_reason_text(enum balance_reason reason);
-/* The inverse of balance_reason_name; BALANCE_HEAL for a name that this release does not know. */
+/* The inverse of balance_reason_name; BALANCE_HEAL for any other text, such as the mark "heal 5". */
 enum balance_reason balance_reason_parse(struct string name);
 
 #endif

@@ -36,6 +36,16 @@ static int32_t read_number(struct string text, size_t from)
     return (int32_t)(number & INT32_MAX);
 }
 
+int32_t move_mark_leader(struct string value)
+{
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.data[i] == ' ') {
+            return read_number(value, i + 1);
+        }
+    }
+    return -1;
+}
+
 static struct topic_partition read_key(struct string key)
 {
     struct uuid topic_id;

@@ -2,8 +2,9 @@
  * balancer changes no others. A reassignment request for a partition removes its mark.
  *
  * A mark is a ConfigRecord of type BROKER, which every release can replay, on a resource that no request can name. Its
- * key is "TOPIC_ID/PARTITION", and its value is the reason of the move. The balancer removes it soon after the
- * reassignment has ended; until then it has no effect.
+ * key is "TOPIC_ID/PARTITION", and its value is the reason of the move. If healing replaces the preferred leader, that
+ * node's id follows, as in "heal 5"; releases before 0.8.0 take any unknown value for "heal". The balancer removes the
+ * mark soon after the reassignment has ended; until then it has no effect.
  *
  * A rack mark is stored in the same way, on another resource. It marks a partition that the balancer has healed into
  * fewer racks than it had, and its value is the earlier number. It is removed when the partition has that many again,
@@ -20,10 +21,12 @@
 
 /* The result points into `text`. */
 struct string move_mark_key(struct topic_partition partition, char text[MOVE_MARK_KEY_SIZE]);
-/* The reason of the partition's mark, borrowed from the image; null if it has none. */
+/* The value of the partition's mark, borrowed from the image; null if it has none. */
 struct string move_mark(const struct image *image, struct uuid topic_id, int32_t index);
+/* The replaced preferred leader that a mark's value names; -1 if it names none or is null. */
+int32_t move_mark_leader(struct string value);
 size_t move_mark_count(const struct image *image);
-/* The partition of the mark with this index, which need not exist any more. Sets *mark to its key and reason. */
+/* The partition of the mark with this index, which need not exist any more. Sets *mark to its key and value. */
 struct topic_partition move_mark_at(const struct image *image, size_t index, struct config_image *mark);
 
 /* The number of racks in the partition's rack mark; 0 if it has none. */

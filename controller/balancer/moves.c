@@ -55,6 +55,28 @@ static bool batch_has(const struct batch *batch, struct topic_partition key)
     return false;
 }
 
+/* The preferred leader that the partition's running move replaces; -1: none. */
+static int32_t replaced_leader(const struct batch *batch, struct topic_partition key,
+                               const struct partition_image *partition)
+{
+    return is_moving(partition) ? move_mark_leader(move_mark(batch->decision->image, key.topic_id, key.index)) : -1;
+}
+
+/* Healing may give the first place to a surviving replica. The mark keeps who had it, in case that node returns. */
+static struct string mark_of(const struct batch *batch, const struct survey_step *step,
+                             const struct partition_image *partition)
+{
+    /* After a return, the partition may have a second dead node that can return. */
+    const enum balance_reason reason = step->reason == BALANCE_RETURN ? BALANCE_HEAL : step->reason;
+    int32_t leader = replaced_leader(batch, step->partition, partition);
+
+    if (leader < 0 && step->reason == BALANCE_HEAL && step->from == partition->replicas[0]) {
+        leader = step->from;
+    }
+    return leader < 0 ? string_of(balance_reason_name(reason))
+                      : arena_format(batch->decision->arena, "%s %d", balance_reason_name(reason), leader);
+}
+
 /* Puts `to` in the place of `from` in the partition's target, and `from` in that of `to` if it has one. `directory`
  * is where a new replica goes; zero: any. */
 static void batch_add(struct batch *batch, const struct survey_step *step, const struct partition_image *partition,
@@ -66,8 +88,7 @@ static void batch_add(struct batch *batch, const struct survey_step *step, const
     move->partition = step->partition.index;
     move->directory = directory;
     move->count = replicas_target(partition, move->replicas);
-    /* The partition may have a second dead node that can return. */
-    move->reason = string_of(balance_reason_name(step->reason == BALANCE_RETURN ? BALANCE_HEAL : step->reason));
+    move->reason = mark_of(batch, step, partition);
     for (int32_t i = 0; i < move->count; i++) {
         if (move->replicas[i] == step->from || move->replicas[i] == step->to) {
             move->replicas[i] = move->replicas[i] == step->from ? step->to : step->from;
@@ -96,7 +117,8 @@ static int32_t first_by_isr(const struct partition_image *partition, const int32
     return -1;
 }
 
-/* If a node that is being replaced has caught up before its replacement, it keeps the replica. */
+/* If a node that is being replaced has caught up before its replacement, it keeps the replica, and its place
+ * as the preferred leader if it had that. */
 static void undo_needless_healing(struct batch *batch, struct topic_partition key,
                                   const struct partition_image *partition)
 {
@@ -104,7 +126,7 @@ static void undo_needless_healing(struct batch *batch, struct topic_partition ke
         .partition = key,
         .from = first_by_isr(partition, partition->adding, partition->adding_count, false),
         .to = first_by_isr(partition, partition->removing, partition->removing_count, true),
-        .leader = -1,
+        .leader = replaced_leader(batch, key, partition),
         .reason = BALANCE_RETURN,
     };
     const struct roster_node *back = roster_find(&batch->balancer->term.roster, step.to);

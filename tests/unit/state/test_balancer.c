@@ -2,6 +2,7 @@
  * settings. With BALANCE_SCALE=full in the environment, the last test has 300 nodes and 200,000 partitions. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/env.h"
 #include "common/metadata/move_marks.h"
@@ -537,6 +538,63 @@ static void a_partition_is_marked_while_it_lacks_a_rack_that_it_had(void **state
     space_ledger_deinit(&term.space);
 }
 
+/* Decides one step for partition 0 of "a": the node `dead` is replaced by `spare`, and `leader` is preferred. */
+static void heal(struct fixture *fixture, struct balancer *balancer, int32_t dead, int32_t spare, int32_t leader)
+{
+    const struct partition_image before = partition_of(fixture, "a", 0);
+    int32_t target[METADATA_REPLICAS_MAX];
+    struct survey_step step = {.partition = key_of(fixture, 0),
+                               .target = replicas_hash(target, replicas_target(&before, target)),
+                               .from = dead,
+                               .to = spare,
+                               .leader = leader,
+                               .reason = BALANCE_HEAL};
+
+    (void)heartbeat(fixture, dead, true, false);
+    (void)pass(fixture, &balancer->term.roster, MINUTE);
+    (void)pass(fixture, &balancer->term.roster, 15 * MINUTE);
+    balancer->term.plan = (struct survey_plan){.steps = &step, .count = 1};
+    assert_int_equal(copies_to(fixture, balancer, spare), 1);
+    balancer->term.plan = (struct survey_plan){.count = 0};
+}
+
+static void a_preferred_leader_that_returns_during_healing_is_preferred_again(void **state)
+{
+    struct fixture *fixture = *state;
+    struct balancer balancer = {.settings = settings_of(fixture)};
+    int32_t old[3];
+    int32_t spares[NODES];
+    int32_t spare_count = 0;
+
+    prepare(fixture, &balancer.term.roster);
+    memcpy(old, partition_of(fixture, "a", 0).replicas, sizeof(old));
+    for (int32_t id = 1; id <= NODES; id++) {
+        if (!ids_have(old, 3, id)) {
+            spares[spare_count++] = id;
+        }
+    }
+    heal(fixture, &balancer, old[0], spares[0], old[2]);
+    assert_int_equal(partition_of(fixture, "a", 0).replicas[0], old[2]);
+    heal(fixture, &balancer, spares[0], spares[1], old[2]);
+    bring_back(fixture, &balancer.term.roster, old[0]);
+    (void)pass(fixture, &balancer.term.roster, MINUTE);
+    struct partition_change_record *change =
+        record_list_add(decide(fixture)->records, METADATA_PARTITION_CHANGE_RECORD);
+
+    change->topic_id = key_of(fixture, 0).topic_id;
+    change->partition_id = 0;
+    change->isr_count = 3;
+    change->isr = old;
+    change->eligible_leader_replicas_count = 0;
+    commit(fixture);
+    (void)copies_to(fixture, &balancer, spares[1]);
+    assert_int_equal(partition_of(fixture, "a", 0).replica_count, 3);
+    assert_memory_equal(partition_of(fixture, "a", 0).replicas, old, sizeof(old));
+    buffer_deinit(&balancer.written);
+    space_ledger_deinit(&balancer.term.space);
+    roster_deinit(&balancer.term.roster);
+}
+
 static double ms_since(clock_t began)
 {
     return (double)(clock() - began) * 1000 / CLOCKS_PER_SEC;
@@ -632,6 +690,7 @@ int run_balancer_tests(void)
         TEST(a_new_partition_avoids_a_full_directory),
         TEST(a_node_that_reports_only_the_sum_of_several_directories_holds_up_everything),
         TEST(a_partition_is_marked_while_it_lacks_a_rack_that_it_had),
+        TEST(a_preferred_leader_that_returns_during_healing_is_preferred_again),
         TEST(a_tick_starts_few_moves_and_no_node_gets_more_than_two),
     };
 
