@@ -70,8 +70,8 @@ enum mirror_operation {
 
     /* An operator's, on `topic`. A topic_id of zero is not compared. */
     MIRROR_PAUSE,
-    MIRROR_RESUME,   /* Also cancels a promotion and retries stopped partitions. Those that compaction has stopped
-                      * go on only with `force`: their synced_ms then becomes the present. */
+    MIRROR_RESUME,   /* Also cancels a promotion and retries stopped partitions, except for MIRROR_STOP_DELETED. Those
+                      * that compaction has stopped go on only with `force`: their synced_ms becomes the present. */
     MIRROR_PROMOTE,  /* timeout_ms. Begins a new attempt. Refused while paused or with a stopped partition. */
     MIRROR_FAILOVER,
     MIRROR_REVERSE,  /* Makes an ordinary or promoted topic a mirror, and creates the link if necessary: topic_id,

@@ -133,7 +133,9 @@ static bool compaction_has_stopped(const struct mirror_decision *step)
     return false;
 }
 
-/* A stop for compaction rests on what the source may have done in the past, so a retry could not find it again. */
+/* A stop for compaction rests on what the source may have done in the past, so a retry could not find it again. A stop
+ * for a deleted topic ends by MIRROR_FOLLOW. Were it cleared while the source is down, a failover would promote the
+ * mirror of a topic that the source has deleted. */
 bool mirror_decide_resume(struct mirror_decision *step)
 {
     const struct decision *decision = &step->decision;
@@ -148,7 +150,7 @@ bool mirror_decide_resume(struct mirror_decision *step)
     }
     for (int32_t i = 0; i < step->topic.partition_count; i++) {
         if (!mirror_partition_find(decision->image, step->topic.name, i, &partition) ||
-            (partition.stop == MIRROR_STOP_NONE && !accepts_risk)) {
+            partition.stop == MIRROR_STOP_DELETED || (partition.stop == MIRROR_STOP_NONE && !accepts_risk)) {
             continue;
         }
         if (partition.stop == MIRROR_STOP_COMPACTED && !step->change->force) {

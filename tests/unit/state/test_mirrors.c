@@ -245,7 +245,7 @@ static void an_accepted_risk_covers_partitions_that_have_not_stopped_yet(void **
     change.partition.synced_end = 9;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
     for (int compacted = 0; compacted <= 1; compacted++) {
-        assert_int_equal(stop_partition(fixture, compacted ? MIRROR_STOP_COMPACTED : MIRROR_STOP_DELETED), ERROR_NONE);
+        assert_int_equal(stop_partition(fixture, compacted ? MIRROR_STOP_COMPACTED : MIRROR_STOP_DIVERGED), ERROR_NONE);
         change = change_of(fixture, MIRROR_RESUME, "a");
         change.force = true;
         assert_int_equal(send_change(fixture, change), ERROR_NONE);
@@ -420,6 +420,24 @@ static void only_a_stop_for_a_deleted_topic_ends_by_itself(void **state)
     change.source_id = undeleted;
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
     assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_DIVERGED);
+}
+
+/* Only the source can show again that its topic is gone. If it is down, a failover would promote the mirror. */
+static void a_resume_does_not_forget_a_deleted_topic(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(stop_partition(fixture, MIRROR_STOP_DELETED), ERROR_NONE);
+    for (int force = 0; force <= 1; force++) {
+        assert_int_equal(operate(fixture, MIRROR_PAUSE, "a"), ERROR_NONE);
+        struct mirror_change change = change_of(fixture, MIRROR_RESUME, "a");
+
+        change.force = force;
+        assert_int_equal(send_change(fixture, change), ERROR_NONE);
+        assert_int_equal(stored(fixture, "a").state, MIRROR_COPYING);
+        assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_DELETED);
+    }
+    assert_int_equal(operate(fixture, MIRROR_RESUME, "a"), ERROR_NONE);
 }
 
 static void other_requests_cannot_change_what_follows_the_source(void **state)
@@ -799,6 +817,7 @@ int run_mirror_tests(void)
         TEST(raises_and_failovers_change_only_the_epochs),
         TEST(a_stop_stays_until_an_operator_resumes),
         TEST(only_a_stop_for_a_deleted_topic_ends_by_itself),
+        TEST(a_resume_does_not_forget_a_deleted_topic),
         TEST(other_requests_cannot_change_what_follows_the_source),
         TEST(a_link_configures_a_group_only_until_the_cut_over),
         TEST(a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue),
