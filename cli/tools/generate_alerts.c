@@ -207,9 +207,12 @@ static const struct rule alerts[] = {
                  STORE_REMEDY),
     SERVER_ALERT("MillraceStoreDenied", "increase(millrace_store_denied_total[5m]) > 0", "5m", "critical",
                  "the object store refuses the credentials of {{ $labels.instance }}", STORE_REMEDY),
-    SERVER_ALERT("MillraceStoreDamaged", "increase(millrace_tier_damaged_reads_total[15m]) > 0", "0m", "critical",
-                 "{{ $labels.instance }} has found a missing or damaged object in the store",
-                 "the log event remote_object_damaged or backup_damaged names it; run: millrace store repair"),
+    SERVER_ALERT("MillraceStoreDamaged",
+                 "increase(millrace_tier_damaged_reads_total[15m]) > 0 or "
+                 "max without (name, severity) (millrace_problem{name=\"backup_damaged\"})",
+                 "0m", "critical", "{{ $labels.instance }} has found a missing or damaged object in the store",
+                 "see millrace status, or the log events remote_object_damaged and backup_damaged; then run: "
+                 "millrace store repair"),
     SERVER_ALERT("MillraceStoreBackupStale",
                  "millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800", "1m", "warning",
                  "a backup by {{ $labels.instance }} to the store is {{ $value | humanizeDuration }} old",

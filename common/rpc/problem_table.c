@@ -350,6 +350,12 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "Backups or uploads to the object store have stopped.",
         "see the cause: millrace doctor",
         "backup.md"},
+    [PROBLEM_BACKUP_DAMAGED] = {
+        "backup_damaged", PROBLEM_NOTICE, PROBLEM_OF_SERVER, PROBLEM_FAILS_PRODUCTION,
+        "An object of a backup is missing or damaged, so the backups that need it cannot be restored.",
+        "remove bucket rules that expire objects, then run millrace store repair, which ends this notice, and "
+        "millrace store backup",
+        "backup.md#repairing-the-store"},
     [PROBLEM_STORE_BACKUP_FAILED] = {
         "store_backup_failed", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The last backup of the metadata to the object store failed.",

@@ -61,7 +61,7 @@ struct backup_progress backups_progress(const struct backups *backups, const str
                                         int64_t request);
 /* Whether the cluster is a guest, or the backup of the metadata or a copy by this shard is overdue. */
 bool backups_have_stopped(const struct backups *backups);
-/* Adds the problem backup_overdue if a backup or an upload is, unless another shard has added it. */
+/* Adds the problems of backups and uploads that are overdue, damaged or waiting, unless another shard has. */
 void backups_find_problems(const struct backups *backups, struct problems *problems);
 /* On any thread: whether the last copy of a partition has failed. */
 bool backups_are_failing(const struct backups *backups);

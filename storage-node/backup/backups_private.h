@@ -1,11 +1,12 @@
 /* What the files of this folder share: backups.c is the component, copy_schedule.c decides when a partition is copied,
  * copy_removals.c asks for copies before records are removed, copy_upload.c makes one copy, copy_download.c restores
  * partitions, backup_requests.c answers the deletions that wait for a backup, and backup_report.c reports what is
- * late. */
+ * late or damaged. */
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
 #include "common/base/assert.h"
+#include "common/metadata/topic_name.h"
 #include "common/metadata/topic_partition.h"
 #include "common/store/manifest.h"
 #include "common/store/task.h"
@@ -151,6 +152,13 @@ struct backups {
     uint64_t damaged; /* as in struct backups_status */
     bool stopping;
 
+    /* The last backup that was found damaged. It is reported until the store is repaired. */
+    struct backup_damage {
+        char topic[TOPIC_NAME_MAX + 1]; /* empty: none was found */
+        int32_t partition;
+        int32_t generation; /* of the store, when the damage was found */
+    } damage;
+
     struct metadata_watch {
         bool expected;         /* the shard's image is one in which backups are made */
         bool inherited;        /* the node has seen no new backup since that began */
@@ -161,6 +169,8 @@ struct backups {
 
 /* Call for each image. */
 void backups_watch_metadata(struct backups *backups);
+/* Counts, logs and reports that an object of one of the partition's backups is missing or damaged. */
+void backups_note_damage(struct backups *backups, const struct partition *partition);
 /* The callback of `request_timer`; `context` is the struct backups. */
 void backups_serve_requests(void *context);
 /* Why the shard can store nothing at all; NULL: it knows of no reason. */

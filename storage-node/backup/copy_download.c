@@ -321,8 +321,8 @@ static void download_done(struct store_task *task, enum status status)
     if (download->backups->stopping) {
         download_free(download);
     } else if (status != STATUS_OK) {
-        if (download->damaged_reads == DAMAGED_READS_MAX) {
-            download->backups->damaged++;
+        if (download->damaged_reads == DAMAGED_READS_MAX && partition != NULL) {
+            backups_note_damage(download->backups, partition);
         }
         if (download->damaged_reads >= DAMAGED_READS_MAX) {
             download_report_damage(download);

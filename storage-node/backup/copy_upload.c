@@ -13,7 +13,6 @@
 #include "common/metadata/restore.h"
 #include "common/tier/copies.h"
 #include "common/tier/ownership.h"
-#include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/log/markers.h"
@@ -546,8 +545,7 @@ static void upload_continue(void *context)
 static void upload_report_lost_copy(const struct copy_upload *upload, const struct partition *partition)
 {
     if (upload->previous.written_ms < upload->stored_ms) {
-        upload->shard->backups->damaged++;
-        trace_error("backup_damaged", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index));
+        backups_note_damage(upload->shard->backups, partition);
     }
 }
 

@@ -232,6 +232,9 @@ class S3Server(Store):
     def put(self, name, data):
         self.must('PUT', f'/{BUCKET}/{PREFIX}/{name}', body=data)
 
+    def delete(self, name):
+        expect(f'status of the deletion of {name}', 204, self.request('DELETE', f'/{BUCKET}/{PREFIX}/{name}')[0])
+
 
 class Minio(S3Server):
     """Millrace gets its credentials from a file."""

@@ -200,6 +200,18 @@ def each_problem_raises_its_alert():
     scenario.run()
 
 
+def a_damaged_backup_alerts_while_status_shows_it():
+    scenario = Scenario(last=42)
+    server = Server(scenario, 'node').exports(ACTIVE, 1)
+    server.exports('millrace_tier_damaged_reads_total', lambda minute: int(minute >= 2))
+    server.exports('millrace_problem', lambda minute: 1 if 2 <= minute < 40 else None, name='backup_damaged',
+                   severity='notice')
+    for minute in (3, 39):
+        scenario.firing(minute, ('StoreDamaged', 'millrace'))
+    scenario.firing(42)
+    scenario.run()
+
+
 def old_servers_keep_their_alerts():
     scenario = Scenario(last=6)
     server = Server(scenario, 'old').exports('millrace_damaged_replicas', 1, state='no_source')
@@ -285,5 +297,6 @@ def a_standby_leaves_its_copies_to_the_primary():
 ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
        each_problem_raises_its_alert, old_servers_keep_their_alerts, nodes_alone_report_missing_replicas,
        stalled_groups_are_found, a_stall_outlasts_its_coordinator, a_standby_leaves_its_copies_to_the_primary,
-       a_cluster_without_targets_is_missed, outdated_servers_raise_an_alert_unless_an_update_goes_on]
+       a_cluster_without_targets_is_missed, outdated_servers_raise_an_alert_unless_an_update_goes_on,
+       a_damaged_backup_alerts_while_status_shows_it]
 BY_NAME = {test.__name__: test for test in ALL}

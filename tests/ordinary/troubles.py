@@ -199,6 +199,28 @@ def damaged_object(team):
         store.put(name, intact)
 
 
+def lost_backup(team):
+    """The leader replaces the backup by itself, so the site stays Healthy. A notice explains the alert."""
+    site, store = team.primary, team.store
+
+    def notices():
+        problems = site.json('status')['problems']
+        return [one['message'] for one in problems if one['name'] == 'backup_damaged']
+
+    site.run('topic', 'create', 'ledger', '-p', 1, '-c', 'remote.backup.enable=true')
+    site.run('produce', 'ledger', input='irreplaceable')
+    site.run_until_done('store', 'backup')
+    expect('the notices', [], notices())
+    for name in store.names():
+        if '/copy/' in name and b'irreplaceable' in (store.get(name) or b''):
+            store.delete(name)
+    site.run_until_done('store', 'backup')
+    with firing(team, site, 'StoreDamaged'):
+        expect('the notices that name the partition', [True], ['ledger-0' in message for message in notices()])
+        site.run_until_done('store', 'repair')
+    expect('the notices', [], notices())
+
+
 def refused_credentials(team):
     site, store = team.primary, team.store
     site.run('topic', 'create', 'tiered', '-c', 'remote.storage.enable=true')
@@ -257,6 +279,6 @@ def each_panel_shows_one_cluster(team):
 
 
 ALL = [each_panel_shows_one_cluster, dead_nodes, no_quorum, failed_directory, damaged_only_replica, neglected_queue,
-       abandoned_topic, dead_consumer, caught_up_consumer, mirror_troubles, damaged_object, refused_credentials,
-       vanished_pods, all_were_provoked]
+       abandoned_topic, dead_consumer, caught_up_consumer, mirror_troubles, damaged_object, lost_backup,
+       refused_credentials, vanished_pods, all_were_provoked]
 BY_NAME = {trouble.__name__: trouble for trouble in ALL}

@@ -260,13 +260,13 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: the object store refuses the credentials of {{ $labels.instance }}'
           description: 'see the cause: millrace doctor'
       - alert: MillraceStoreDamaged
-        expr: '(increase(millrace_tier_damaged_reads_total[15m]) > 0) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        expr: '(increase(millrace_tier_damaged_reads_total[15m]) > 0 or max without (name, severity) (millrace_problem{name="backup_damaged"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 0m
         labels:
           severity: critical
         annotations:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }} has found a missing or damaged object in the store'
-          description: 'the log event remote_object_damaged or backup_damaged names it; run: millrace store repair'
+          description: 'see millrace status, or the log events remote_object_damaged and backup_damaged; then run: millrace store repair'
       - alert: MillraceStoreBackupStale
         expr: '(millrace_store_backup_age_seconds > 1800 or millrace_store_copy_age_seconds > 10800) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 1m

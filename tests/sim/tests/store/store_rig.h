@@ -11,6 +11,7 @@
 #include "tests/sim/world/store.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
+#include "wire/describe_cluster.h"
 #include "wire/incremental_alter_configs.h"
 
 #include <stdlib.h>
@@ -126,6 +127,21 @@ static inline struct kafka_route to_any_node(void)
 {
     return (struct kafka_route){.kind = reachable_node != NULL ? KAFKA_TO_SERVER : KAFKA_TO_ANY_NODE,
                                 .server = reachable_node};
+}
+
+/* Whether a node reports the problem, with a message that begins so. */
+static inline bool reports(struct rig *rig, const char *name, const char *beginning)
+{
+    const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
+    const struct describe_cluster_response *response =
+        ask(rig, to_any_node(), API_DESCRIBE_CLUSTER, 1, &request, describe_cluster_error);
+    bool found = false;
+
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        found |= string_is(response->problems[i].name, name) &&
+                 string_starts_with(response->problems[i].message, string_of(beginning));
+    }
+    return found;
 }
 
 /* `enable` is a setting that is turned on, or NULL. The rig goes on with this topic. */

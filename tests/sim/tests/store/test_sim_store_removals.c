@@ -386,6 +386,15 @@ static void a_damaged_data_object_gives_the_previous_backup(void **state)
     restore_newest(rig);
     expect_log(rig, "old", 3, 0, 3);
     assert_true(chosen_for(rig, "old").skipped);
+    bool reported = false;
+
+    for (int32_t i = 0; i < OLD_NODES; i++) {
+        reachable_node = kafka_server_of(&rig->client, CLUSTER_NODE_ID_FIRST + i, false);
+        assert_non_null(reachable_node);
+        reported |= reports(rig, "backup_damaged", "an object of a backup of old-0 ");
+    }
+    reachable_node = NULL;
+    assert_true(reported);
     store_inventory_deinit(&before);
     store_inventory_deinit(&after);
 }

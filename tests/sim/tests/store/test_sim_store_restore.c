@@ -312,20 +312,6 @@ static void the_report_names_what_the_store_has_lost(void **state)
     assert_int_equal(sim_store_count(site->store, ""), objects);
 }
 
-static bool reports(struct rig *rig, const char *name, const char *beginning)
-{
-    const struct describe_cluster_request request = {.endpoint_type = 1, .include_problems = true};
-    const struct describe_cluster_response *response =
-        ask(rig, to_any_node(), API_DESCRIBE_CLUSTER, 1, &request, describe_cluster_error);
-    bool found = false;
-
-    for (int32_t i = 0; i < response->problems_count; i++) {
-        found |= string_is(response->problems[i].name, name) &&
-                 string_starts_with(response->problems[i].message, string_of(beginning));
-    }
-    return found;
-}
-
 /* Restores a partition of seven records without its objects of one kind, and repairs it. */
 static void restore_without(struct site *site, enum store_kind kind)
 {

@@ -540,7 +540,7 @@ static void the_next_backup_reports_and_replaces_lost_objects(void **state)
     assert_int_equal(damage_found_by_next_backup(), 0);
     restart(leader_index(), SIM_KILL);
     assert_int_equal(damage_found_by_next_backup(), 0);
-    assert_false(was_logged("backup_damaged"));
+    assert_false(was_logged("backup_damaged") || reports("backup_damaged", PROBLEM_NOTICE));
 
     for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
         const struct store_location location = {
@@ -551,6 +551,10 @@ static void the_next_backup_reports_and_replaces_lost_objects(void **state)
         assert_int_equal(damage_found_by_next_backup(), i + 1);
         assert_true(was_logged("backup_damaged"));
         assert_int_equal(damage_found_by_next_backup(), i + 1);
+        assert_true(reports("backup_damaged", PROBLEM_NOTICE));
+        repair(TIER_REPAIR);
+        assert_int_equal(damage_found_by_next_backup(), i + 1);
+        assert_false(reports("backup_damaged", PROBLEM_NOTICE));
     }
 }
 
