@@ -6,6 +6,7 @@
 #include "common/metadata/features.h"
 #include "common/trace/trace.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/replica/remote_log.h"
 #include "wire/fetch.h"
 
@@ -84,8 +85,10 @@ bool takeover_keeps_tail(struct fetch_state *follow, const struct fetch_response
     const bool committed = cut < partition->high_watermark;
     const bool electable = is_electable(follow);
     /* After a crash the high watermark is that of the last checkpoint, so later records may be committed too. An
-     * electable replica needs no comparison, because its election is clean whatever the leader has. */
+     * electable replica needs no comparison, because its election is clean whatever the leader has. A log that the
+     * leader could not fetch is not longer: this replica would resign to the leader and take over again for ever. */
     const bool longer = result->diverging_epoch.unconfirmed && cut == result->diverging_epoch.end_offset &&
+                        !partition_log_damage_stops_follower(partition->log, cut) &&
                         (electable || is_comparable(partition, cut, result->log_start_offset));
     const bool joins = same_epoch && cut >= required && (committed || longer || continues);
     /* Catching up would end the eligibility of a replica that can take over. That one may never return. */

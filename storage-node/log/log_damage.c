@@ -114,6 +114,11 @@ bool partition_log_guesses_epoch_start(const struct partition_log *log, int64_t 
     return log->integrity.guessed_epoch && log_damage_precedes(log, log->log_start, offset);
 }
 
+bool partition_log_damage_stops_follower(const struct partition_log *log, int64_t offset)
+{
+    return log_damage_precedes(log, log->log_start, offset + 1) || partition_log_guesses_epoch_start(log, offset);
+}
+
 bool partition_log_doubts_producers(const struct partition_log *log)
 {
     return log->integrity.opened_damaged && partition_log_damage(log, NULL);

@@ -31,6 +31,9 @@ bool partition_log_damage(const struct partition_log *log, struct log_damage *da
 /* Whether an epoch that seems to begin at `offset` may have begun inside damage that ends there, because recovery had
  * to take an epoch's start from the first batch after damage. Only the process that ran this recovery knows. */
 bool partition_log_guesses_epoch_start(const struct partition_log *log, int64_t offset);
+/* Whether a follower whose log ends at `offset` could fetch nothing from this log, because the record there is damaged
+ * or has a guessed epoch. */
+bool partition_log_damage_stops_follower(const struct partition_log *log, int64_t offset);
 /* Whether a truncation to `offset` has to wait for a repair, because it would rebuild the producer state from a
  * damaged segment, or leave damage at the log's end. */
 bool partition_log_truncation_meets_damage(const struct partition_log *log, int64_t offset);

@@ -2,6 +2,7 @@
 #include "common/metadata/features.h"
 #include "common/metadata/image.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/log_damage.h"
 #include "storage-node/replica/partition.h"
 #include "storage-node/replica/remote_log.h"
 
@@ -11,6 +12,11 @@ bool partition_log_head_is_doubtful(const struct partition_log *log UNUSED)
 }
 
 bool partition_log_tail_is_doubtful(const struct partition_log *log UNUSED)
+{
+    return false;
+}
+
+bool partition_log_damage_stops_follower(const struct partition_log *log UNUSED, int64_t offset UNUSED)
 {
     return false;
 }

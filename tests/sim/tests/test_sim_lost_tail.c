@@ -426,6 +426,61 @@ static struct rig *return_harmed(enum harm harm)
     return rig;
 }
 
+/* Zeroes the header of the leader's batch with this offset, and removes the record of its epochs. */
+static void destroy_batch(const struct rig *rig, int64_t offset)
+{
+    struct disk *disk = sim_disk(rig->nodes[LEADER]);
+    char path[DISK_PATH_MAX];
+    uint8_t *data;
+    size_t size;
+    size_t at = 0;
+    struct batch_header header;
+
+    assert_int_equal(wal_replay(disk, rig->directory, NULL, &(struct wal_replay_result){0}), STATUS_OK);
+    (void)snprintf(path, sizeof(path), "%s/" TOPIC "-0/%020d.log", rig->directory, 0);
+    assert_int_equal(disk_read_file(disk, path, FILE_SIZE_MAX, &data, &size), STATUS_OK);
+    for (int64_t i = 0; i < offset; i++) {
+        assert_int_equal(batch_header_read(bytes_of(data + at, size - at), &header), STATUS_OK);
+        at += batch_size(&header);
+    }
+    assert_true(at + RECORD_BATCH_HEADER_SIZE < size);
+    memset(data + at, 0, RECORD_BATCH_HEADER_SIZE);
+    assert_int_equal(disk_replace_file(disk, path, bytes_of(data, size)), STATUS_OK);
+    memory_free(data);
+    (void)snprintf(path, sizeof(path), "%s/" TOPIC "-0/leader-epoch-checkpoint", rig->directory);
+    const enum status removal = disk_remove(disk, path);
+
+    assert_true(removal == STATUS_OK || removal == STATUS_NOT_FOUND);
+}
+
+/* The damage is just before or just after the end of the eligible replica, which therefore cannot fetch the longer
+ * log. The damaged leader resigns to it, and must not take the leadership back. */
+static void a_longer_log_that_cannot_be_fetched_does_not_take_over(void **state)
+{
+    (void)state;
+    for (int64_t offset = BATCHES - 1; offset <= BATCHES; offset++) {
+        struct rig *rig = rig_create(NODES, MINIMUMS[1]);
+
+        for (int role = OUTSIDER; role > LEADER; role--) {
+            cluster_stop(rig->cluster, rig->nodes[role]);
+            stage_run_for(rig->stage, SETTLE_NS);
+        }
+        restart_leader(rig, STOP); /* the uncommitted records get an epoch of their own */
+        produce(rig, 1);
+        stage_run_for(rig->stage, 11 * TIMEOUT_NS); /* a checkpoint tells the damage from a torn write */
+        end_all(rig, POWER_CUT);
+        destroy_batch(rig, offset);
+        start(rig, LEADER);
+        start(rig, ELIGIBLE);
+        stage_run_for(rig->stage, TIMEOUT_NS);
+        assert_in_range(the_row(rig).leader_epoch, 1, 8);
+        assert_int_equal(the_row(rig).isr_count, 2);
+        produce(rig, -1);
+        start(rig, OUTSIDER);
+        expect_whole(rig);
+    }
+}
+
 static bool accepts_a_write(struct rig *rig)
 {
     rig->errand = (struct errand){.kind = ERRAND_PRODUCE, .topic = TOPIC, .count = 1, .acks = 1, .producer_id = -1};
@@ -852,6 +907,7 @@ int main(void)
         cmocka_unit_test(an_older_partition_directory_or_segment_is_refilled),
         cmocka_unit_test(uncommitted_writes_yield_to_a_longer_log),
         cmocka_unit_test(following_a_short_leader_confirms_nothing),
+        cmocka_unit_test(a_longer_log_that_cannot_be_fetched_does_not_take_over),
         cmocka_unit_test(a_crashed_leader_waits_for_the_others),
         cmocka_unit_test(a_short_follower_stays_outside_during_a_takeover),
         cmocka_unit_test(that_wait_is_bounded),
