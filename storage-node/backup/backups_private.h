@@ -38,6 +38,8 @@ struct copy_upload {
     void (*done)(struct copy_upload *upload, enum status status);
     /* Called after a transient failure of the store, likewise explained, which the copy outlasts. */
     void (*delayed)(struct copy_upload *upload);
+    /* Called when the newest copy turns out to be lost or damaged, before it is replaced. */
+    void (*invalidated)(struct copy_upload *upload);
     /* Called when the object that begins at `offset` is in the store. */
     void (*advanced)(struct copy_upload *upload, int64_t offset);
 

@@ -171,6 +171,15 @@ static void schedule_note_failure(struct copy_upload *upload)
     job->target->stuck_ns = job->target->stuck_ns > 0 ? job->target->stuck_ns : env_now_ns(upload->shard->env);
 }
 
+/* Until the next copy is stored, no removal of records may rely on the last one. */
+static void schedule_forget_copy(struct copy_upload *upload)
+{
+    struct copy_target *target = CONTAINER_OF(upload, struct copy_job, upload)->target;
+
+    target->stored = false;
+    target->whole = (struct copy_extent){0};
+}
+
 /* A leader's first copy covers the whole log, which may take many intervals, and the other partitions wait for it.
  * Records that have arrived meanwhile do not count, or a copy that is slower than the producers would never be late. */
 static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
@@ -267,6 +276,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
                         (target->unpruned_ns > 0 && target->begun_ns - target->unpruned_ns > interval_ns),
         .done = schedule_copied,
         .delayed = schedule_note_failure,
+        .invalidated = schedule_forget_copy,
         .advanced = schedule_note_advance};
     copy_upload_start(&job->upload);
 }
@@ -326,7 +336,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     const bool unchanged = extent.start == target->extent.start && extent.end == target->extent.end &&
                            extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
     const bool may_skip = target->finished && !decided && !damaged;
-    const bool up_to_date = may_skip && unchanged && target->skips < COPY_SKIPS_MAX;
+    const bool up_to_date = may_skip && unchanged && (urgent || target->skips < COPY_SKIPS_MAX);
     /* `store backup` checks that the store still has the copy. A removal of records does not wait for such a check. */
     const bool requested = periodic && schedule->request > target->request;
 

@@ -22,7 +22,7 @@ struct copy_target {
     int32_t generation; /* of the store: after a repair or a takeover, its copy may be gone */
     bool erase;    /* its topic is no longer copied */
     bool finished; /* its last copy, or the erasing, has succeeded */
-    bool stored;   /* any of its copies has */
+    bool stored;   /* any of its copies has, and the newest is not known to be lost */
     bool running;  /* a job has it */
     struct list urgent_link;
     bool failing;

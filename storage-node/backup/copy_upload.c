@@ -542,10 +542,17 @@ static void upload_continue(void *context)
 }
 
 /* Only the leader's own copy counts. A deposed leader can leave an incomplete one, which nobody has relied on. */
-static void upload_report_lost_copy(const struct copy_upload *upload, const struct partition *partition)
+static void upload_check_previous(struct copy_upload *upload, const struct partition *partition)
 {
-    if (upload->previous.written_ms < upload->stored_ms) {
+    const bool lost = upload->previous.written_ms < upload->stored_ms;
+
+    upload->distrusts = whole_copy_has_object(&upload->previous, upload->damaged_object);
+    if (lost) {
         backups_note_damage(upload->shard->backups, partition);
+    }
+    if (lost || upload->distrusts) {
+        upload->prunes_after = true; /* which lists the copies that remain */
+        upload->invalidated(upload);
     }
 }
 
@@ -561,7 +568,7 @@ static void upload_begun(struct store_task *task, enum status status)
     }
     int64_t needed_end = upload->previous.end_offset;
 
-    upload_report_lost_copy(upload, partition);
+    upload_check_previous(upload, partition);
     if (copy_ends_beyond_cut(&upload->previous, &partition->role.mirror)) {
         needed_end = partition->role.mirror.cut_offset;
         upload->previous_epoch = -1; /* the cut replaces records within one leader epoch */
@@ -578,7 +585,6 @@ static void upload_begun(struct store_task *task, enum status status)
                                     (long long)upload->previous.end_offset - 1));
         return;
     }
-    upload->distrusts |= whole_copy_has_object(&upload->previous, upload->damaged_object);
     upload_rewind(upload, partition);
     if (!differs && !upload->distrusts && needed_end == upload->previous.end_offset) {
         upload_extend(upload, partition);

@@ -328,6 +328,40 @@ static void deleting_a_backed_up_topic_needs_no_store(void **state)
     assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
 }
 
+/* The next periodic backup would be the one that checks the store, which a deletion does not wait for. */
+static void deleting_a_long_idle_topic_needs_no_store(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    back_up_now(rig);
+    sim_run_for(site->world, 5 * 3660 * NS_PER_SECOND);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
+    assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
+}
+
+/* The leader has found that its newest backup is lost, and the store has no space for another. */
+static struct rig *orders_with_lost_backup(struct site *site)
+{
+    struct rig *rig = orders_with(site, 7);
+
+    back_up_now(rig);
+    assert_int_equal(store_inventory_erase_folder(sim_store_of(site->store, NULL), &(struct store_call){0},
+                                                  copies_of(rig, "orders", STORE_KIND_DATA).text),
+                     STATUS_OK);
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.full = true});
+    back_up_now(rig);
+    return rig;
+}
+
+static void a_trim_does_not_trust_a_backup_that_is_known_to_be_lost(void **state)
+{
+    struct rig *rig = orders_with_lost_backup(*state);
+
+    empty_manually(rig);
+    assert_non_null(last_trim(rig)->backup_gap.data);
+}
+
 static void a_changed_retention_of_a_backed_up_topic_needs_no_store(void **state)
 {
     struct rig *rig = backed_up_orders_without_store(*state);
@@ -497,6 +531,8 @@ int main(void)
         TEST(a_requested_backup_replaces_a_lost_one),
         TEST(emptying_a_backed_up_topic_needs_no_store),
         TEST(deleting_a_backed_up_topic_needs_no_store),
+        TEST(deleting_a_long_idle_topic_needs_no_store),
+        TEST(a_trim_does_not_trust_a_backup_that_is_known_to_be_lost),
         TEST(a_changed_retention_of_a_backed_up_topic_needs_no_store),
         TEST(a_restored_topic_is_not_compacted),
         TEST(an_undelete_shortens_the_life_of_no_backup),
