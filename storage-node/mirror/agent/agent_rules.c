@@ -69,11 +69,11 @@ enum namesake agent_judge_namesake(const struct image *image, const struct mirro
 
     if (source->partitions_count >= mirror->partition_count && continues_topic(mirror, source->topic_id, report)) {
         for (int32_t i = 0; i < source->partitions_count; i++) {
-            if (source->partitions[i].leader_id < 0) {
-                return NAMESAKE_RETURNS; /* the download of a large topic must not count as a stall */
+            if (source->partitions[i].leader_id >= 0) {
+                return NAMESAKE_CONTINUES;
             }
         }
-        return NAMESAKE_CONTINUES;
+        return NAMESAKE_RETURNS; /* while nobody can write to the topic, its download must not count as a stall */
     }
     for (int32_t i = 0; i < mirror->partition_count; i++) {
         if (mirror_partition_find(image, mirror->name, i, &partition) && partition.stop == MIRROR_STOP_DELETED) {

@@ -21,8 +21,8 @@ bool agent_follows_topic(const struct image *image, const struct mirror_topic *m
 
 enum namesake {
     NAMESAKE_CHANGES_NOTHING, /* for now */
-    NAMESAKE_RETURNS,         /* it is the mirror's topic, but not all its partitions have leaders yet */
-    NAMESAKE_CONTINUES,       /* it is the mirror's topic, possibly undeleted, and all its partitions have leaders */
+    NAMESAKE_RETURNS,         /* it is the mirror's topic, but none of its partitions has a leader yet */
+    NAMESAKE_CONTINUES,       /* it is the mirror's topic, possibly undeleted, and a partition has a leader */
     NAMESAKE_IS_NEW           /* it is another topic, which the mirror's stops do not say yet */
 };
 

@@ -110,9 +110,9 @@ static void only_the_undeleted_topic_continues_a_mirror(void **state)
 {
     struct image_maker *maker = &((struct fixture *)*state)->maker;
     const struct mirror_topic mirror = {.name = STRING("orders"), .partition_count = 1, .source_id = {.data = {7}}};
-    struct metadata_response_topics_partitions row = {.leader_id = -1};
+    struct metadata_response_topics_partitions rows[] = {{.leader_id = -1}, {.leader_id = -1}};
     const struct metadata_response_topics source = {
-        .topic_id = {.data = {8}}, .partitions = &row, .partitions_count = 1};
+        .topic_id = {.data = {8}}, .partitions = rows, .partitions_count = 2};
     struct mirror_report_undeleted undeleted = {.topic_id = source.topic_id, .former_id = {.data = {6}}};
     const struct mirror_report report = {.undeleted = &undeleted, .undeleted_count = 1};
     struct mirror_partition stopped;
@@ -124,7 +124,7 @@ static void only_the_undeleted_topic_continues_a_mirror(void **state)
     assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_IS_NEW);
     undeleted.former_id = mirror.source_id;
     assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_RETURNS);
-    row.leader_id = 1;
+    rows[1].leader_id = 1; /* producers can write to this partition, however long the other one takes */
     assert_int_equal(agent_judge_namesake(maker->image, &mirror, &source, &report), NAMESAKE_CONTINUES);
 }
 
