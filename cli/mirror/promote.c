@@ -39,7 +39,9 @@ static void print_states(const struct mirror_run *run, const struct mirror_diffe
         table_init(&table, "TOPIC STATE STOPPED>");
         for (size_t i = 0; i < view->topic_count; i++) {
             table_string(&table, view->topics[i].stored->name);
-            table_cell(&table, "%s", mirror_state_name(view->topics[i].stored->state));
+            table_cell(&table, "%s", view->topics[i].figures.verdict == MIRROR_VERDICT_DELETED
+                                         ? mirror_verdict_name(MIRROR_VERDICT_DELETED)
+                                         : mirror_state_name(view->topics[i].stored->state));
             table_known(&table, view->topics[i].figures.stopped);
         }
         cli_table_end(run->cli, &table);
@@ -250,8 +252,8 @@ static bool load_for_cut_over(struct mirror_run *run)
         return false;
     }
     if (run->left_out > 0) {
-        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use one: millrace "
-                 "mirror failover %s TOPIC", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
+        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use them too: "
+                 "millrace mirror failover %s '*'", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
     }
     return true;
 }

@@ -18,7 +18,8 @@ struct mirror_change_list {
 };
 
 /* For the promotion or failover of a whole link: removes the mirrors whose source topic is deleted from the view, and
- * returns their number. Otherwise the way back would create those topics again. */
+ * returns their number. Otherwise the way back would create those topics again. If all topics are deleted or
+ * recreated, none is removed: the source has probably returned with empty disks. */
 size_t mirror_leave_out_deleted(struct mirror_view *view);
 /* One change for each topic that is not promoted. They are in `arena`, and outlive the view. */
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,

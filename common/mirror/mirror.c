@@ -14,7 +14,8 @@ static const struct {
     {"diverged", "the source has lost or replaced records that were copied", RECOPY},
     {"recreated", "the source topic was deleted and created again", RECOPY},
     {"deleted", "the source no longer has the partition",
-     "delete the mirror if that is intended; it goes on by itself if the source's topic is undeleted"},
+     "delete the mirror if that is intended, or fail it over if the source has lost its data; it goes on by itself if "
+     "the source's topic is undeleted"},
     {"other_cluster", "the link's file leads to another cluster", "correct the file and run `millrace mirror resume`"},
     {"compacted", "the source may have compacted away a tombstone or transaction marker that was not copied",
      "delete the topic and add it again, or accept the risk with `millrace mirror resume --force`"},
