@@ -250,16 +250,40 @@ static int largest_first(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* By partition first, so that steps which end once the nodes are even touch each topic alike. */
 static int compare_rows(const void *left, const void *right)
 {
     const struct reassignment_row *a = *(const struct reassignment_row *const *)left;
     const struct reassignment_row *b = *(const struct reassignment_row *const *)right;
+    const int order = string_compare(a->topic, b->topic);
 
-    if (a->partition != b->partition) {
-        return a->partition < b->partition ? -1 : 1;
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+static int compare_positions(const void *left, const void *right)
+{
+    const struct reassignment_row *a = *(const struct reassignment_row *const *)left;
+    const struct reassignment_row *b = *(const struct reassignment_row *const *)right;
+    const int order = (a->position > b->position) - (a->position < b->position);
+
+    return order != 0 ? order : compare_rows(left, right);
+}
+
+/* Like sort_rows, in an order that spreads each topic over the whole list. Steps that end once the nodes are even then
+ * touch the same share of each topic, however many partitions it has. */
+static struct reassignment_row **interleave_rows(const struct reassignment_plan *plan)
+{
+    struct reassignment_row **sorted = sort_rows(plan, compare_rows);
+
+    for (size_t first = 0, end = 0; first < plan->row_count; first = end) {
+        while (end < plan->row_count && string_equal(sorted[end]->topic, sorted[first]->topic)) {
+            end++;
+        }
+        for (size_t i = first; i < end; i++) {
+            sorted[i]->position = ((float)(i - first) + 0.5F) / (float)(end - first);
+        }
     }
-    return string_compare(a->topic, b->topic);
+    qsort(sorted, plan->row_count, sizeof(struct reassignment_row *), compare_positions);
+    return sorted;
 }
 
 void reassignment_prefer(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at)
@@ -301,7 +325,7 @@ bool reassignment_pass_leadership(const struct reassignment_plan *plan, struct r
  * ends. */
 static void even_out_leaders(struct reassignment_plan *plan, bool all)
 {
-    struct reassignment_row **sorted = sort_rows(plan, compare_rows);
+    struct reassignment_row **sorted = interleave_rows(plan);
 
     for (bool passed = true; passed;) {
         passed = false;
@@ -450,7 +474,7 @@ struct reassignment_node *reassignment_find_rack(const struct reassignment_plan 
 
 void reassignment_plan_balance(struct reassignment_plan *plan)
 {
-    struct reassignment_row **sorted = sort_rows(plan, compare_rows);
+    struct reassignment_row **sorted = interleave_rows(plan);
     bool moved = true;
 
     for (size_t i = 0; i < plan->row_count; i++) {

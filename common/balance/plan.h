@@ -48,6 +48,7 @@ struct reassignment_row {
     int64_t size;     /* bytes of one replica */
     float bytes_in;   /* per second, from producers */
     float bytes_out;  /* per second, to consumers */
+    float position;   /* private to plan.c: among the partitions of its topic, between 0 and 1 */
 };
 
 struct reassignment_plan {

@@ -505,6 +505,27 @@ static void a_new_node_leads_some_of_each_topic(void **state)
     reassignment_plan_deinit(&plan);
 }
 
+/* The topic of the group offsets has many partitions and almost no data. */
+static void a_new_node_gets_the_same_share_of_small_and_large_topics(void **state)
+{
+    struct reassignment_plan plan;
+    int held[2] = {0};
+
+    (void)state;
+    add_nodes(&plan, 5, 58, 0);
+    for (int32_t i = 0; i < 58; i++) {
+        reassignment_plan_add_partition(&plan, string_of(i < 50 ? "__consumer_offsets" : "orders"), i % 50,
+                                        (const int32_t[]){i % 4, (i + 1) % 4, (i + 2) % 4}, 3);
+    }
+    reassignment_plan_balance(&plan);
+    for (size_t i = 0; i < 58; i++) {
+        held[i / 50] += ids_have(plan.rows[i].replicas, 3, 4);
+    }
+    assert_in_range(held[0], 28, 32);
+    assert_in_range(held[1], 4, 6);
+    reassignment_plan_deinit(&plan);
+}
+
 static void a_larger_disk_gets_more(void **state)
 {
     struct reassignment_plan plan;
@@ -658,6 +679,7 @@ int main(void)
         cmocka_unit_test(manual_plans_keep_and_restore_racks),
         cmocka_unit_test(no_plan_gathers_the_leaders_on_one_node),
         cmocka_unit_test(a_new_node_leads_some_of_each_topic),
+        cmocka_unit_test(a_new_node_gets_the_same_share_of_small_and_large_topics),
         cmocka_unit_test(a_larger_disk_gets_more),
         cmocka_unit_test(a_large_cluster_converges_with_few_moves_and_then_rests),
         cmocka_unit_test(any_cluster_converges_within_its_limits),
