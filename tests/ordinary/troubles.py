@@ -207,8 +207,8 @@ def lost_backup(team):
         problems = site.json('status')['problems']
         return [one['message'] for one in problems if one['name'] == 'backup_damaged']
 
-    site.run('topic', 'create', 'ledger', '-p', 1, '-c', 'remote.backup.enable=true')
-    site.run('produce', 'ledger', input='irreplaceable')
+    site.run('topic', 'create', 'receipts', '-p', 1, '-c', 'remote.backup.enable=true')
+    site.run('produce', 'receipts', input='irreplaceable')
     site.run_until_done('store', 'backup')
     expect('the notices', [], notices())
     for name in store.names():
@@ -216,7 +216,7 @@ def lost_backup(team):
             store.delete(name)
     site.run_until_done('store', 'backup')
     with firing(team, site, 'StoreDamaged'):
-        expect('the notices that name the partition', [True], ['ledger-0' in message for message in notices()])
+        expect('the notices that name the partition', [True], ['receipts-0' in message for message in notices()])
         site.run_until_done('store', 'repair')
     expect('the notices', [], notices())
 
