@@ -2,6 +2,6 @@
 #ifndef BASE_VERSION_H
 #define BASE_VERSION_H
 
-#define MILLRACE_VERSION "0.8.0"
+#define MILLRACE_VERSION "0.9.0"
 
 #endif

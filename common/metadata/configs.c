@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 
 #include <stdio.h>
 
@@ -271,4 +272,9 @@ int16_t image_feature(const struct image *image, struct string name)
     const struct feature_item *item = ordered_find(&image->features, &name);
 
     return item != NULL ? item->image.level : 0;
+}
+
+bool image_has_safe_defaults(const struct image *image)
+{
+    return image_feature(image, STRING(FEATURE_DEFAULTS)) > 0;
 }

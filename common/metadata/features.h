@@ -42,6 +42,9 @@
 /* Level 1: the conditional append and the guards of a _schemas that the built-in schema registry manages. */
 #define FEATURE_REGISTRY "millrace.registry.version"
 
+/* Level 1: settings that nobody has set have the safe defaults of docs/kafka-users.md. */
+#define FEATURE_DEFAULTS "millrace.defaults.version"
+
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"
 #define SHARE_VERSION_WITH_GROUPS 1

@@ -222,6 +222,9 @@ bool image_broker_is_cordoned(const struct image *image, int32_t id);
 size_t image_feature_count(const struct image *image);
 struct feature_image image_feature_at(const struct image *image, size_t index);
 int16_t image_feature(const struct image *image, struct string name); /* 0: not finalized */
+/* Whether FEATURE_DEFAULTS is on: in a new cluster at once, in an existing one after `millrace upgrade`. All servers
+ * then run a release that has the feature. */
+bool image_has_safe_defaults(const struct image *image);
 int64_t image_next_producer_id(const struct image *image);
 
 /* Credentials, ascending by user and mechanism. */

@@ -15,6 +15,7 @@ static const struct feature_support supported[] = {
     {FEATURE_STORE, 0, STORE_VERSION_WITH_EARLIER_COPIES},
     {FEATURE_ACCESS, 0, 1},
     {FEATURE_REGISTRY, 0, 1},
+    {FEATURE_DEFAULTS, 0, 1},
 };
 
 const struct feature_support *features_supported(size_t *count)

@@ -18,6 +18,7 @@ const struct rpc_feature *node_features(size_t *count)
         {.name = FEATURE_STORE, .level_min = 0, .level_max = STORE_VERSION_WITH_EARLIER_COPIES},
         {.name = FEATURE_ACCESS, .level_min = 0, .level_max = 1},
         {.name = FEATURE_REGISTRY, .level_min = 0, .level_max = 1},
+        {.name = FEATURE_DEFAULTS, .level_min = 0, .level_max = 1},
     };
 
     *count = ARRAY_COUNT(FEATURES);
