@@ -103,25 +103,27 @@ static const struct config_definition network_rows[] = {
 static const struct config_definition topic_rows[] = {
     CONFIG_INT32("num.partitions", PLAIN, NONE, "1", 1, 100000,
                  "Default number of partitions of a new topic."),
-    CONFIG_INT16("default.replication.factor", NONE, "1", 1, 32,
-                 "Default replication factor of a new topic."),
-    CONFIG_INT32("min.insync.replicas", PLAIN, DYNAMIC, "1", 1, 32,
-                 "Minimum number of in-sync replicas for a write with acks=all to succeed."),
+    CONFIG_INT16("default.replication.factor", NONE, "3", 1, 32,
+                 "Default replication factor of a new topic. Unless it is set, a topic in a cluster of fewer than "
+                 "three nodes has a replica on each, and gets more as nodes join."),
+    CONFIG_INT32("min.insync.replicas", PLAIN, DYNAMIC, "2", 1, 32,
+                 "Minimum number of in-sync replicas for a write with acks=all to succeed. Unless it is set, it is 1 "
+                 "for a partition with fewer than three replicas."),
     CONFIG_BOOLEAN("unclean.leader.election.enable", DYNAMIC, "false",
                    "Allow an out-of-sync replica to become leader if no other is available. This can lose acknowledged "
                    "records."),
     CONFIG_BOOLEAN("log.deletion.paused", DYNAMIC | OWN, "false",
                    "Suspend retention and compaction of all topics, and the expiry of group offsets. A restore of the "
                    "metadata turns this on."),
-    CONFIG_BOOLEAN("log.remote.backup.enable", DYNAMIC | OWN, "false",
-                   "Default of remote.backup.enable for all topics that are not tiered. The value for the whole "
-                   "cluster counts; without one, true in the file of any node or of the active controller."),
+    CONFIG_BOOLEAN("log.remote.backup.enable", DYNAMIC | OWN, "true",
+                   "Whether topics that are not tiered are backed up, if there is a store. To turn that off, set it "
+                   "for the whole cluster, or in the files of the controllers or of all nodes."),
     CONFIG_INT32("remote.backup.interval.ms", MS, OWN, "600000", 100, INT32_MAX,
                  "How often the metadata, the group offsets and the state of queues are backed up to the store."),
     CONFIG_INT32("remote.backup.topic.interval.ms", MS, OWN, "3600000", 100, INT32_MAX,
                  "How often topics with remote.backup.enable are copied to the store."),
-    CONFIG_INT64("remote.backup.retention.ms", MS, DYNAMIC | OWN, "0", 0, INT64_MAX,
-                 "Time for which a whole copy can still be restored after a newer one has replaced it. It is at least "
+    CONFIG_INT64("remote.backup.retention.ms", MS, DYNAMIC | OWN, "86400000", 0, INT64_MAX,
+                 "Time for which a backup can still be restored after a newer one has replaced it. It is at least "
                  "remote.backup.topic.interval.ms."),
     CONFIG_INT32("remote.restore.nodes", PLAIN, DYNAMIC | OWN, "1", 1, INT32_MAX,
                  "How many nodes a cluster that is restored from the store waits for before it places the replicas. "

@@ -225,6 +225,12 @@ struct string image_config_resource_at(const struct image *image, enum config_re
     return item->key.resource;
 }
 
+size_t image_config_resource_lower_bound(const struct image *image, enum config_resource type, struct string name)
+{
+    return ordered_lower_bound(&image->configs, &(struct config_key){(int8_t)type, name}) -
+           type_lower_bound(image, (int8_t)type);
+}
+
 static struct feature_item *feature_item_create(struct string name, int16_t level)
 {
     struct feature_item *item = memory_alloc(sizeof(*item) + name.size);

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/ids.h"
+#include "common/metadata/min_isr.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -115,5 +116,5 @@ bool replica_is_dispensable(const struct partition_image *partition, const enum 
     for (int16_t i = 0; i < partition->replica_count; i++) {
         count += (fitter >> i & 1) != 0 && ids_have(partition->isr, partition->isr_count, partition->replicas[i]);
     }
-    return count >= min_isr && count >= (states[at] >= DIRECTORY_FULL ? 1 : 2);
+    return count >= partition_image_min_isr(partition, min_isr) && count >= (states[at] >= DIRECTORY_FULL ? 1 : 2);
 }

@@ -216,6 +216,8 @@ struct config_image image_config_at(const struct image *image, enum config_resou
 /* Resources of a type that have any config set, ascending. */
 size_t image_config_resource_count(const struct image *image, enum config_resource type);
 struct string image_config_resource_at(const struct image *image, enum config_resource type, size_t index);
+/* The index of the first such resource that does not sort before `name`. */
+size_t image_config_resource_lower_bound(const struct image *image, enum config_resource type, struct string name);
 /* Whether the node has cordoned.log.dirs set, as `millrace node drain` does, and so gets no new replicas. */
 bool image_broker_is_cordoned(const struct image *image, int32_t id);
 

@@ -3,14 +3,13 @@
 #ifndef METADATA_RESTART_RULE_H
 #define METADATA_RESTART_RULE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/metadata/min_isr.h"
 
 /* `in_sync` counts the replica that is to stop. `replicas` does not count those that a reassignment is still adding.
  * True: the partition would lose its leader, or refuse writes with acks=all. */
 static inline bool partition_blocks_restart(int32_t in_sync, int32_t replicas, int32_t min_isr)
 {
-    return in_sync <= (min_isr < replicas ? min_isr : replicas);
+    return in_sync <= min_isr_for(min_isr, replicas) && in_sync <= replicas;
 }
 
 #endif

@@ -27,7 +27,8 @@ enum partition_health partition_health_of(const struct partition_image *partitio
     if (partition->isr_count >= partition->replica_count - partition->adding_count) {
         return PARTITION_HEALTH_GOOD;
     }
-    return partition->isr_count < min_isr ? PARTITION_HEALTH_UNDER_MIN_ISR : PARTITION_HEALTH_UNDER_REPLICATED;
+    return partition->isr_count < partition_image_min_isr(partition, min_isr) ? PARTITION_HEALTH_UNDER_MIN_ISR
+                                                                              : PARTITION_HEALTH_UNDER_REPLICATED;
 }
 
 /* A replica without a directory id is in its node's only directory. */
@@ -83,10 +84,11 @@ static int32_t min_isr_of(struct partition_counts *counts, const struct image *i
     int64_t value;
 
     if (own.data != NULL) {
-        return (int32_t)(config_read_number(own, INT32_MAX, &value) ? value : topic_config_integer(&sources, MIN_ISR));
+        return config_read_number(own, INT32_MAX, &value) ? (int32_t)value : topic_config_min_isr(&sources);
     }
-    if (counts->default_min_isr == 0) {
-        counts->default_min_isr = (int32_t)topic_config_integer(&sources, MIN_ISR);
+    if (!counts->has_default_min_isr) {
+        counts->has_default_min_isr = true;
+        counts->default_min_isr = topic_config_min_isr(&sources);
     }
     return counts->default_min_isr;
 }
@@ -95,14 +97,14 @@ void partition_counts_add_topic(struct partition_counts *counts, const struct im
                                 const struct topic_image *topic)
 {
     struct partition_image partition;
-    int32_t min_isr = 0; /* needed only if a replica is missing */
+    int32_t min_isr = -1; /* needed only if a replica is missing */
 
     for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
         if (partition_is_restoring(image, topic, &partition)) {
             counts->restoring++;
             continue;
         }
-        if (min_isr == 0 && partition.isr_count < partition.replica_count) {
+        if (min_isr < 0 && partition.isr_count < partition.replica_count) {
             min_isr = min_isr_of(counts, image, config, topic_image_name(topic));
         }
         const enum partition_health health = partition_health_of(&partition, min_isr);

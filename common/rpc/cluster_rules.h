@@ -30,7 +30,8 @@ struct partition_counts {
     int64_t under_min_isr;    /* of the under-replicated ones */
     int64_t adding;           /* healthy, but a replica that a reassignment adds is not in sync yet */
     int64_t restoring;        /* not counted as offline: see partition_is_restoring */
-    int32_t default_min_isr;  /* private to partition_counts_add_topic; 0: not resolved yet */
+    bool has_default_min_isr; /* these two are private to partition_counts_add_topic */
+    int32_t default_min_isr;
 };
 
 /* By the replicas alone, so never PARTITION_HEALTH_UNWRITABLE. Replicas that a reassignment is still adding are not

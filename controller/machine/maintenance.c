@@ -1,5 +1,5 @@
 /* Changes that follow from the metadata itself and that no request asks for: the cluster's values of the settings that
- * nodes report, the growth of internal topics, the secret for SCRAM salts, and the removal of expired delegation
+ * nodes report, missing replicas of topics, the secret for SCRAM salts, and the removal of expired delegation
  * tokens. The active controller checks after every change, so what is left to do is always read from the image, also
  * by its successor. */
 #include "controller/machine/machine.h"
@@ -11,6 +11,7 @@
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/tier/backup_default.h"
 #include "controller/state/topics/internal_growth.h"
+#include "controller/state/topics/replica_growth.h"
 
 /* The retry interval after an entry could not be committed, and while the controller cannot make decisions. */
 #define RETRY_NS (100 * NS_PER_MS)
@@ -58,12 +59,15 @@ static void run(void *context)
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
     node_settings_agree(&decision);
-    /* Both may change the same partition, so they do not share a decision. */
+    /* These steps may change the same partition, so they do not share a decision. */
     if (records.count == 0) {
         internal_topics_grow(&decision);
         if (records.count > 0) {
             trace_info("internal_topics_strengthened", T_UINT("changes", records.count));
         }
+    }
+    if (records.count == 0) {
+        replica_growth_continue(&decision);
     }
     backup_default_agree(&decision);
     user_table_make_salt_secret(&decision, machine->options.secret);

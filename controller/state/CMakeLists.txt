@@ -10,5 +10,6 @@ millrace_library(controller_state
         access/session_table.c mirror/mirror_grants.c nodes/disk_reports.c partitions/resignation.c
         mirror/mirror_links.c mirror/mirror_states.c mirror/mirror_table.c mirror/mirror_topics.c
         tier/backup_default.c tier/final_backup.c tier/restore_space.c tier/tier_guards.c tier/tier_pointers.c
-        tier/tier_requests.c tier/tier_tombstones.c nodes/shared_machines.c
+        tier/tier_requests.c tier/tier_tombstones.c nodes/shared_machines.c topics/replica_growth.c
+        default_changes.c
     LINK resolved_letters mirror tier balance metadata sasl topic_config config wire base)

@@ -49,7 +49,7 @@ struct alteration {
     int hints; /* topic_config_unknown; of the whole request */
     struct unsynced_marks marks; /* of the whole request */
     struct released_topic *released; /* likewise */
-    struct string cluster_minimum;   /* what the request makes the cluster's min.insync.replicas; null: no change */
+    int32_t cluster_minimum;         /* the cluster's min.insync.replicas after the request */
 };
 
 /* The next resource of the request. */
@@ -537,10 +537,14 @@ static void add_consequences(struct alteration *alteration, const struct config_
         *released = (struct released_topic){.next = alteration->released, .topic = topic};
         alteration->released = released;
     } else if (string_is(change->name, MIN_INSYNC_REPLICAS)) {
+        const int32_t of_files =
+            eligible_leaders_file_minimum(decision->image, reported_value(decision->image, -1, REPORTED_MIN_ISR));
+        const int32_t minimum = eligible_leaders_read_minimum(change->value, of_files);
+
         if (alteration->type == CONFIG_BROKER && alteration->name.size == 0) {
-            alteration->cluster_minimum = eligible_leaders_cluster_minimum(decision->image, change->value);
+            alteration->cluster_minimum = minimum;
         }
-        eligible_leaders_settle(decision, topic, change->value);
+        eligible_leaders_settle(decision, topic, minimum);
     } else if (string_is(change->name, topic != NULL ? "durability" : REPORTED_DURABILITY)) {
         node_settings_class_changes(decision, &alteration->marks, topic, broker != NULL ? broker->id : -1,
                                     change->value);
@@ -593,6 +597,7 @@ void config_table_alter(const struct decision *decision, const struct incrementa
     }
     alteration->decision = decision;
     alteration->policy = decision_policy(decision);
+    alteration->cluster_minimum = eligible_leaders_minimum(decision, NULL);
     repeats = repeats_find(keys, count, decision->arena);
     incremental_alter_configs_response_init(response);
     response->responses_count = count;
@@ -655,6 +660,7 @@ void config_table_replace(const struct decision *decision, const struct alter_co
     }
     alteration->decision = decision;
     alteration->policy = decision_policy(decision);
+    alteration->cluster_minimum = eligible_leaders_minimum(decision, NULL);
     repeats = repeats_find(keys, count, decision->arena);
     alter_configs_response_init(response);
     response->responses_count = count;

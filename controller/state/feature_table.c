@@ -10,6 +10,7 @@
 #include "common/mirror/stored.h"
 #include "common/tier/stored.h"
 #include "controller/state/dead_letter_config.h"
+#include "controller/state/default_changes.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/producer_ids.h"
@@ -230,7 +231,17 @@ static void cross_mirror_level(const struct decision *decision, int16_t from, in
     }
 }
 
-static void apply_update(const struct update *update)
+/* Without the safe defaults, a min.insync.replicas that nobody has set falls to 1. */
+static void cross_defaults_level(const struct update *update, struct update_features_response *response)
+{
+    if (update->level > 0) {
+        default_changes_describe(update->decision, response);
+    } else if (eligible_leaders_minimum(update->decision, NULL) == MIN_ISR_UNSET) {
+        eligible_leaders_settle(update->decision, NULL, 1);
+    }
+}
+
+static void apply_update(const struct update *update, struct update_features_response *response)
 {
     const int16_t present = image_feature(update->decision->image, update->name);
 
@@ -240,6 +251,9 @@ static void apply_update(const struct update *update)
     finalize(update->decision, update->support->name, update->level);
     if (string_is(update->name, FEATURE_ELIGIBLE_LEADERS) && present == 0) {
         eligible_leaders_begin(update->decision);
+    }
+    if (string_is(update->name, FEATURE_DEFAULTS)) {
+        cross_defaults_level(update, response);
     }
     if (string_is(update->name, FEATURE_METADATA_VERSION)) {
         cross_mirror_level(update->decision, present, update->level);
@@ -290,7 +304,7 @@ void feature_table_update(const struct decision *decision, int16_t version,
         if (response->error_message.data != NULL) {
             response->error_code = ERROR_INVALID_UPDATE_VERSION;
         } else {
-            apply_update(&update);
+            apply_update(&update, response);
         }
     }
     if (response->error_code != ERROR_NONE || request->validate_only) {

@@ -490,11 +490,10 @@ static void link_add_settings(const struct config *config, struct arena *arena,
     request->settings_count = 0;
     request->settings = arena_need(arena, REPORTED_KEY_COUNT, sizeof(*request->settings));
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
-        const struct string key = string_of(reported_keys[i]);
-        const struct string value = config_find(config, key)->value.text;
+        const struct string value = reported_of_file(config, reported_keys[i], arena);
 
-        if (value.size > 0 && (config_is_given(config, reported_keys[i]) || string_is(key, REPORTED_ALLOW_IF_NO_ACL))) {
-            request->settings[request->settings_count].name = key;
+        if (value.data != NULL) {
+            request->settings[request->settings_count].name = string_of(reported_keys[i]);
             request->settings[request->settings_count++].value = value;
         }
     }

@@ -497,8 +497,10 @@ static bool compare_more(struct reconciler *reconciler)
     if (image_comparison_continue(&reconciler->comparison, COMPARED_AT_ONCE)) {
         return true;
     }
-    if (options->before != NULL && image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
-                                       image_feature(options->after, STRING(FEATURE_INTEGRITY))) {
+    if (options->before != NULL &&
+        (image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
+             image_feature(options->after, STRING(FEATURE_INTEGRITY)) ||
+         image_has_safe_defaults(options->before) != image_has_safe_defaults(options->after))) {
         note_all_configs(reconciler);
     }
     reconciler->comparing = false;

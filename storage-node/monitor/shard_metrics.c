@@ -60,7 +60,7 @@ static uint32_t snapshot_visit(struct replica_walk *walk, struct partition *part
     *replica = (struct partition_metrics){
         .topic_id = partition->topic->id,
         .index = partition->index,
-        .min_isr = (int32_t)int64_min(partition->topic->config.min_insync_replicas, replicas),
+        .min_isr = (int32_t)int64_min(partition_min_isr(partition), replicas),
         .replication_factor = (int16_t)(replicas - role->adding_count),
         .replicas = replicas,
         .in_sync = role->replica_count > 0 ? role->isr_count : 1,

@@ -47,7 +47,7 @@ static bool topic_needs_node(const struct address_delay_view *view, const struct
 {
     const struct topic_config_sources sources = {
         .image = view->image, .config = view->config, .broker_id = -1, .topic = topic_image_name(topic)};
-    const int32_t min_isr = (int32_t)topic_config_integer(&sources, "min.insync.replicas");
+    const int32_t min_isr = topic_config_min_isr(&sources);
     struct partition_image row;
 
     for (int32_t i = 0; topic_image_partition(topic, i, &row); i++) {

@@ -455,6 +455,12 @@ static inline bool partition_is_confirmed(const struct partition *partition)
     return partition->tail.state == TAIL_CONFIRMED;
 }
 /* Counts bytes that were read for a consumer. */
+static inline int32_t partition_min_isr(const struct partition *partition)
+{
+    return min_isr_for(partition->topic->config.min_insync_replicas,
+                       partition->role.replica_count - partition->role.adding_count);
+}
+
 static inline void partition_count_consumed(struct partition *partition, size_t size, uint64_t now_ns)
 {
     byte_rate_add(&partition->consumed, size, now_ns);

@@ -74,7 +74,7 @@ void partition_tail_followed(struct partition *partition, int64_t leader_waterma
  * cannot expect any of them to be complete. Unless its log shows signs of a loss, it hears only those that run. */
 static uint64_t tail_absence_limit_ns(const struct partition *partition)
 {
-    const bool alone = partition->topic->config.min_insync_replicas <= 1 && partition->role.isr_count == 1 &&
+    const bool alone = partition_min_isr(partition) <= 1 && partition->role.isr_count == 1 &&
                        !partition->role.has_eligible;
 
     return alone && !partition_log_tail_is_doubtful(partition->log) ? FIRST_FETCH_NS : partition->host->replica_lag_ns;

@@ -6,7 +6,9 @@
 #include "common/config/cluster/broker_logger.h"
 #include "common/metadata/dead_letter_owner.h"
 #include "common/config/cluster/group_config.h"
-#include "common/config/cluster/topic_config.h"
+#include "common/config/cluster/agreed_retention.h"
+#include "common/config/cluster/reported_settings.h"
+#include "common/config/cluster/safe_defaults.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/metadata/topic_name.h"
@@ -17,6 +19,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define SOURCE_BROKER_LOGGER 6
 
@@ -32,7 +35,7 @@ struct description {
     const struct describe_configs_request_resources *resource;
     struct describe_configs_response_results *result;
     struct arena *arena;
-    struct plain_topic *plain; /* shared by the resources of a request */
+    struct plain_topic *plain; /* shared by the resources of a request; one for each default of min.insync.replicas */
 };
 
 static bool wanted(const struct description *description, struct string name)
@@ -130,13 +133,14 @@ static bool is_plain(const struct description *description)
 static void describe_topic(const struct description *description)
 {
     const struct string topic = description->resource->resource_name;
-    struct plain_topic *plain = description->plain;
+    const struct topic_image *found = image_topic_by_name(description->options->image, topic);
+    struct partition_image first = {0};
 
     if (!topic_name_valid(topic)) {
         fail(description, ERROR_INVALID_TOPIC_EXCEPTION, STRING("The topic name is invalid."));
         return;
     }
-    if (image_topic_by_name(description->options->image, topic) == NULL) {
+    if (found == NULL) {
         fail(description, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
              arena_format(description->arena, "Topic %.*s does not exist.", STRING_ARGS(topic)));
         return;
@@ -145,6 +149,9 @@ static void describe_topic(const struct description *description)
         add_topic_rows(description, topic);
         return;
     }
+    (void)topic_image_partition(found, 0, &first);
+    struct plain_topic *plain = &description->plain[partition_image_min_isr(&first, MIN_ISR_UNSET) - 1];
+
     if (plain->configs == NULL) {
         add_topic_rows(description, topic);
         *plain = (struct plain_topic){description->result->configs, description->result->configs_count};
@@ -161,6 +168,25 @@ static void collect(struct topic_config_value *values, size_t *count, struct str
     }
 }
 
+/* What the files of the cluster make of a setting in place of the server's own file; null if that counts. */
+static struct string agreed_instead(const struct description *description, const struct config_entry *entry)
+{
+    const struct config_describe_options *options = description->options;
+    const char *key = entry->definition->name;
+    const struct topic_config_definition *retention = retention_reported_as(key);
+
+    if (retention != NULL && reported_by(options->image, -1)) {
+        const struct string own = topic_config_of_file(options->config, retention, description->arena);
+        const struct string value = retention_in_effect(options->image, retention, own);
+
+        return string_equal(value, own) ? STRING_NULL : value;
+    }
+    return entry->source == CONFIG_SOURCE_DEFAULT &&
+                   (strcmp(key, REPORTED_MIN_ISR) == 0 || strcmp(key, REPORTED_FACTOR) == 0)
+               ? reported_value(options->image, -1, key)
+               : STRING_NULL;
+}
+
 /* What one key of a node is: set for that node, for all, in the file (only if it is ours), or by default. */
 static size_t broker_values(const struct description *description, const struct config_entry *entry, bool own,
                             struct topic_config_value values[4])
@@ -174,12 +200,17 @@ static size_t broker_values(const struct description *description, const struct 
         collect(values, &count, key, image_config(image, CONFIG_BROKER, resource, key), TOPIC_CONFIG_FROM_BROKER);
     }
     collect(values, &count, key, image_config(image, CONFIG_BROKER, STRING(""), key), TOPIC_CONFIG_FROM_BROKER_DEFAULT);
-    if (own && entry->source != CONFIG_SOURCE_DEFAULT) {
-        collect(values, &count, key, entry->value.text, TOPIC_CONFIG_FROM_FILE);
+    if (!own) {
+        return count;
     }
-    if (own) {
-        collect(values, &count, key, entry->standard.text, TOPIC_CONFIG_FROM_DEFAULT);
+    const struct string agreed = agreed_instead(description, entry);
+    const struct string standard =
+        cluster_default(image, description->options->config, entry->definition->name, 0, entry->standard.text);
+
+    if (agreed.data != NULL || entry->source != CONFIG_SOURCE_DEFAULT) {
+        collect(values, &count, key, agreed.data != NULL ? agreed : entry->value.text, TOPIC_CONFIG_FROM_FILE);
     }
+    collect(values, &count, key, standard, TOPIC_CONFIG_FROM_DEFAULT);
     return count;
 }
 
@@ -409,7 +440,7 @@ size_t config_describe_size(const struct describe_configs_request *request)
 void config_describe(const struct config_describe_options *options, const struct describe_configs_request *request,
                      struct arena *arena, struct describe_configs_response *response)
 {
-    struct plain_topic plain = {0};
+    struct plain_topic plain[SAFE_REPLICAS - 1] = {0};
 
     describe_configs_response_init(response);
     response->results = arena_need(arena, (size_t)request->resources_count, sizeof(*response->results));
@@ -420,7 +451,7 @@ void config_describe(const struct config_describe_options *options, const struct
                                                 .resource = &request->resources[i],
                                                 .result = &response->results[i],
                                                 .arena = arena,
-                                                .plain = &plain};
+                                                .plain = plain};
 
         describe_configs_response_results_init(description.result);
         description.result->resource_type = description.resource->resource_type;

@@ -1,17 +1,32 @@
 /* Reads the settings that nodes have reported from the metadata image. */
 #include "common/config/cluster/reported_settings.h"
 
+#include "common/config/cluster/agreed_retention.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define NUMBER_TEXT_MAX 24
 
-const char *const reported_keys[REPORTED_KEY_COUNT] = {REPORTED_DURABILITY, REPORTED_MIN_ISR, REPORTED_OFFSETS_FACTOR,
-                                                       REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR,
-                                                       REPORTED_SHARE_FACTOR, REPORTED_SHARE_MIN_ISR,
-                                                       REPORTED_AUTHORIZER, REPORTED_SUPER_USERS,
-                                                       REPORTED_ALLOW_IF_NO_ACL, REPORTED_BACKUP};
+const char *const reported_keys[] = {REPORTED_DURABILITY, REPORTED_MIN_ISR, REPORTED_OFFSETS_FACTOR,
+                                     REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR,
+                                     REPORTED_SHARE_FACTOR, REPORTED_SHARE_MIN_ISR, REPORTED_AUTHORIZER,
+                                     REPORTED_SUPER_USERS, REPORTED_ALLOW_IF_NO_ACL, REPORTED_BACKUP, REPORTED_FACTOR,
+                                     REPORTED_RETENTION_KEYS};
+
+struct string reported_of_file(const struct config *config, const char *key, struct arena *arena)
+{
+    const struct topic_config_definition *retention = retention_reported_as(key);
+    const struct string value = config_find(config, string_of(key))->value.text;
+
+    if (retention != NULL) {
+        return topic_config_of_file(config, retention, arena);
+    }
+    return value.size > 0 && (config_is_given(config, key) || strcmp(key, REPORTED_ALLOW_IF_NO_ACL) == 0) ? value
+                                                                                                         : STRING_NULL;
+}
 
 struct string reported_resource(int32_t node, char text[REPORTED_RESOURCE_MAX])
 {

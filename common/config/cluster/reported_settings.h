@@ -1,6 +1,6 @@
-/* Settings of the nodes' files that elections, internal topics (decision 13) and ACLs (decision 52) depend on. A node
- * reports them in its registration and the controllers record them in the metadata, so that every server computes the
- * same values.
+/* Settings of the nodes' files that elections, replicas, retention (decision 13) and ACLs (decision 52) depend on. A
+ * node reports them in its registration and the controllers record them in the metadata, so that every server computes
+ * the same values.
  *
  * They are ConfigRecords of type BROKER, which every release can replay, on resources that no request can name:
  *
@@ -9,6 +9,7 @@
 #ifndef CONFIG_REPORTED_SETTINGS_H
 #define CONFIG_REPORTED_SETTINGS_H
 
+#include "common/config/config.h"
 #include "common/metadata/image.h"
 
 #define REPORTED_DURABILITY "log.durability"
@@ -23,17 +24,28 @@
 /* Reported even if the file lacks it, which tells a node without an authorizer from one of an earlier release. */
 #define REPORTED_ALLOW_IF_NO_ACL "allow.everyone.if.no.acl.found"
 #define REPORTED_BACKUP "log.remote.backup.enable"
-#define REPORTED_KEY_COUNT 11
+#define REPORTED_FACTOR "default.replication.factor"
+#define REPORTED_BACKUP_RETENTION "remote.backup.retention.ms"
+/* See agreed_retention.h. */
+#define REPORTED_RETENTION_KEYS                                                                                        \
+    "log.retention.ms", "log.retention.bytes", "log.cleanup.policy", "log.cleaner.delete.retention.ms",                \
+        "log.cleaner.min.compaction.lag.ms", REPORTED_BACKUP_RETENTION
+#define REPORTED_KEY_COUNT 18
 extern const char *const reported_keys[REPORTED_KEY_COUNT];
 
 /* Set for a node that reports, even if its file has none of the keys. Nodes of earlier releases do not report. */
 #define REPORTED_PRESENT "reported"
+/* Its value if the report covers REPORTED_RETENTION_KEYS; the cluster has it once their agreed values are recorded. */
+#define REPORTED_WITH_RETENTION "retention"
 /* Set from the moment that a replica of the node changes to the class fsync until the node has synced what it
  * acknowledged before. The value is the metadata offset of the last such change. */
 #define REPORTED_UNSYNCED_MARK "unsynced.mark"
 
 #define REPORTED_CLUSTER_RESOURCE "reported"
 #define REPORTED_RESOURCE_MAX 24
+
+/* What a node with this file reports for one of reported_keys; null: nothing. Borrowed from `config` or in `arena`. */
+struct string reported_of_file(const struct config *config, const char *key, struct arena *arena);
 
 /* The resource name of a node, or of the cluster if `node` is -1. The result may point into `text`. */
 struct string reported_resource(int32_t node, char text[REPORTED_RESOURCE_MAX]);

@@ -1,4 +1,5 @@
-/* The table of topic configs. Names, defaults and ranges are Kafka 4.4's, except for those marked as ours. */
+/* The table of topic configs. Names, defaults and ranges are Kafka 4.4's, except for those marked as ours and
+ * for min.insync.replicas. */
 #include "common/config/cluster/topic_config.h"
 
 #include "common/base/assert.h"
@@ -160,8 +161,9 @@ static const struct topic_config_definition definitions[] = {
     {CONFIG_INT64("min.compaction.lag.ms", CONFIG_UNIT_MS, DYNAMIC, "0", 0, INT64_MAX,
                   "Minimum time that a record stays uncompacted."),
      SYNONYM("log.cleaner.min.compaction.lag.ms")},
-    {CONFIG_INT32("min.insync.replicas", CONFIG_UNIT_NONE, DYNAMIC, "1", 1, INT32_MAX,
-                  "Minimum number of in-sync replicas for a write with acks=all to succeed."),
+    {CONFIG_INT32("min.insync.replicas", CONFIG_UNIT_NONE, DYNAMIC, "2", 1, INT32_MAX,
+                  "Minimum number of in-sync replicas for a write with acks=all to succeed. Unless it is set, it is 1 "
+                  "for a partition with fewer than three replicas."),
      SYNONYM("min.insync.replicas")},
     {CONFIG_BOOLEAN("preallocate", DYNAMIC, "false", "Preallocate the full size of a new segment on disk."),
      SYNONYM("log.preallocate")},
@@ -169,8 +171,8 @@ static const struct topic_config_definition definitions[] = {
                     "Copy this topic, which is not tiered, to the store periodically, so that a restore from the "
                     "store brings its records back. The default is log.remote.backup.enable."),
      {{0}}},
-    {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "0", 0, INT64_MAX,
-                  "Time for which a whole copy can still be restored after a newer one has replaced it. It is at least "
+    {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "86400000", 0, INT64_MAX,
+                  "Time for which a backup can still be restored after a newer one has replaced it. It is at least "
                   "remote.backup.topic.interval.ms."),
      SYNONYM("remote.backup.retention.ms")},
     {CONFIG_INT64("remote.copy.lag.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,

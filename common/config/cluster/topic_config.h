@@ -5,7 +5,8 @@
  * Below the topic the keys are the broker's, with its units: retention.ms falls back to log.retention.ms, then
  * log.retention.minutes, then log.retention.hours.
  *
- * For durability and min.insync.replicas "the file" is what the nodes have reported (reported_settings.h).
+ * For durability, min.insync.replicas and retention, "the file" is what the nodes have reported (reported_settings.h).
+ * Some defaults depend on the cluster (safe_defaults.h).
  *
  * Every config that is accepted has its effect. */
 #ifndef CONFIG_TOPIC_CONFIG_H
@@ -13,6 +14,7 @@
 
 #include "common/config/config.h"
 #include "common/metadata/image.h"
+#include "common/metadata/min_isr.h"
 
 #define TOPIC_CONFIG_SYNONYMS_MAX 3
 
@@ -58,6 +60,7 @@ struct topic_config_sources {
     struct string topic;
     const struct config_image *overrides; /* if not NULL: what is set on the topic, instead of what the image says */
     size_t override_count;
+    int32_t replicas; /* of a topic that is not in the image yet; 0: the default */
 };
 
 /* The present value of a number that may change while a node runs: the node's own, the cluster's, or the file's. */
@@ -78,6 +81,10 @@ struct topic_config_value {
  * as a release may change ranges, are passed over. */
 size_t topic_config_values(const struct topic_config_sources *sources, const struct topic_config_definition *definition,
                            struct arena *arena, struct topic_config_value values[TOPIC_CONFIG_VALUES_MAX]);
+
+/* The value that a server's file gives the config, in the config's unit and in `arena`; null if it gives none. */
+struct string topic_config_of_file(const struct config *config, const struct topic_config_definition *definition,
+                                   struct arena *arena);
 
 /* `policy` is a canonical value of cleanup.policy, or null. */
 bool topic_config_policy_has(struct string policy, const char *word);
@@ -133,7 +140,7 @@ struct topic_config {
     bool message_timestamp_append; /* message.timestamp.type is LogAppendTime */
     double min_cleanable_dirty_ratio;
     int64_t min_compaction_lag_ms;
-    int32_t min_insync_replicas;
+    int32_t min_insync_replicas; /* may be MIN_ISR_UNSET: see min_isr_for */
     bool preallocate;
     bool remote_backup; /* remote.backup.enable */
     bool remote_storage_enable;
@@ -162,6 +169,8 @@ void topic_config_effective(const struct topic_config_sources *sources, struct t
 MUST_USE enum status topic_config_agree(const struct topic_config_sources *sources, struct config_problem *problem);
 /* One of them, which is a number, or a switch: 0 or 1. */
 int64_t topic_config_integer(const struct topic_config_sources *sources, const char *name);
+/* The topic's min.insync.replicas for min_isr_for. topic_config_values gives the result for its first partition. */
+int32_t topic_config_min_isr(const struct topic_config_sources *sources);
 /* remote.undelete.ms, capped by log.remote.undelete.max.ms. */
 int64_t topic_config_undelete_ms(const struct topic_config_sources *sources);
 /* For how long a backup of the topic stays after the next one was written: remote.backup.retention.ms, but at least the

@@ -2,7 +2,10 @@
 #include "common/config/cluster/topic_config.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
+#include "common/config/cluster/agreed_retention.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/config/cluster/safe_defaults.h"
 #include "common/metadata/features.h"
 #include "common/metadata/topic_name.h"
 
@@ -88,12 +91,12 @@ static void collect_dynamic(struct collector *collector, const struct topic_conf
     }
 }
 
-static void collect_static(struct collector *collector, const struct topic_config_sources *sources)
+static void collect_static(struct collector *collector, const struct config *config)
 {
     const struct topic_config_synonym *synonyms = collector->definition->synonyms;
 
     for (size_t i = 0; i < TOPIC_CONFIG_SYNONYMS_MAX && synonyms[i].key != NULL; i++) {
-        const struct config_entry *entry = config_find(sources->config, string_of(synonyms[i].key));
+        const struct config_entry *entry = config_find(config, string_of(synonyms[i].key));
 
         if (entry != NULL && entry->source != CONFIG_SOURCE_DEFAULT && !entry->value.null) {
             collect(collector, synonyms[i].key, synonyms[i].factor, entry->value.text, TOPIC_CONFIG_FROM_FILE);
@@ -101,34 +104,79 @@ static void collect_static(struct collector *collector, const struct topic_confi
     }
 }
 
-/* The value that the metadata has in place of the server's own file; null if the file counts. */
-static struct string reported_instead(const struct topic_config_sources *sources, const char *key)
+struct string topic_config_of_file(const struct config *config, const struct topic_config_definition *definition,
+                                   struct arena *arena)
 {
-    if (strcmp(key, REPORTED_MIN_ISR) == 0) {
-        /* A node's own file is higher only until the controllers have recorded it, or while they are of an earlier
-         * release. A leader that asks for more in-sync replicas than the controllers assume loses nothing. */
-        const struct config_entry *own = sources->config != NULL ? config_find(sources->config, string_of(key)) : NULL;
+    struct topic_config_value values[TOPIC_CONFIG_SYNONYMS_MAX];
+    struct collector collector = {.definition = definition, .arena = arena, .values = values};
 
-        return own == NULL || own->value.integer < reported_number(sources->image, -1, key)
-                   ? reported_value(sources->image, -1, key)
-                   : STRING_NULL;
+    collect_static(&collector, config);
+    return collector.count > 0 ? values[0].text : STRING_NULL;
+}
+
+/* A node's own file is higher than the recorded minimum only until the controllers have recorded it. A leader that asks
+ * for more in-sync replicas than the controllers assume loses nothing. */
+static void collect_min_isr(struct collector *collector, const struct topic_config_sources *sources)
+{
+    const int64_t recorded = int64_max(reported_number(sources->image, -1, REPORTED_MIN_ISR), 1);
+
+    if (sources->config != NULL && config_is_given(sources->config, REPORTED_MIN_ISR) &&
+        config_int32(sources->config, REPORTED_MIN_ISR) > recorded) {
+        collect_static(collector, sources->config);
+    } else {
+        collect(collector, REPORTED_MIN_ISR, 1, reported_value(sources->image, -1, REPORTED_MIN_ISR),
+                TOPIC_CONFIG_FROM_FILE);
     }
-    if (strcmp(key, REPORTED_DURABILITY) == 0 && (sources->broker_id < 0 || sources->config == NULL)) {
-        return reported_value(sources->image, sources->broker_id, key);
+}
+
+static void collect_retention(struct collector *collector, const struct topic_config_sources *sources)
+{
+    const struct topic_config_definition *definition = collector->definition;
+    const struct string own =
+        sources->config != NULL ? topic_config_of_file(sources->config, definition, collector->arena) : STRING_NULL;
+    /* A controller deletes no records, so its file has no say. */
+    const struct string value =
+        retention_in_effect(sources->image, definition, sources->broker_id >= 0 ? own : STRING_NULL);
+
+    if (own.data != NULL && string_equal(value, own)) {
+        collect_static(collector, sources->config);
+    } else {
+        collect(collector, definition->synonyms[0].key, 1, value, TOPIC_CONFIG_FROM_FILE);
     }
-    return STRING_NULL;
 }
 
 static void collect_file(struct collector *collector, const struct topic_config_sources *sources)
 {
     const char *key = collector->definition->synonyms[0].key;
-    const struct string reported = key != NULL ? reported_instead(sources, key) : STRING_NULL;
 
-    if (reported.data != NULL) {
-        collect(collector, key, 1, reported, TOPIC_CONFIG_FROM_FILE);
-    } else if (sources->config != NULL) {
-        collect_static(collector, sources);
+    if (key == NULL) {
+        return;
     }
+    const bool of_others = sources->broker_id < 0 || sources->config == NULL;
+    const struct string durability = of_others && strcmp(key, REPORTED_DURABILITY) == 0
+                                         ? reported_value(sources->image, sources->broker_id, key)
+                                         : STRING_NULL;
+
+    if (durability.data != NULL) {
+        collect(collector, key, 1, durability, TOPIC_CONFIG_FROM_FILE);
+    } else if (strcmp(key, REPORTED_MIN_ISR) == 0) {
+        collect_min_isr(collector, sources);
+    } else if (retention_is_agreed(collector->definition) && reported_by(sources->image, -1)) {
+        collect_retention(collector, sources);
+    } else if (sources->config != NULL) {
+        collect_static(collector, sources->config);
+    }
+}
+
+/* The replicas of the topic's first partition, without those that are being added; 0: unknown. */
+static int32_t replicas_of(const struct topic_config_sources *sources)
+{
+    const struct topic_image *topic = image_topic_by_name(sources->image, sources->topic);
+    struct partition_image partition;
+
+    return topic != NULL && topic_image_partition(topic, 0, &partition)
+               ? partition.replica_count - partition.adding_count
+               : sources->replicas;
 }
 
 /* The config that is set on the topic and rules out compaction, or NULL. Compaction would remove a record before it is
@@ -187,7 +235,10 @@ size_t topic_config_values(const struct topic_config_sources *sources, const str
         collect(&collector, REPORTED_BACKUP, 1, reported_value(sources->image, -1, REPORTED_BACKUP),
                 TOPIC_CONFIG_FROM_BROKER_DEFAULT);
     }
-    collect(&collector, synonyms[0].key != NULL ? synonyms[0].key : key, 1, string_of(definition->definition.standard),
+    const int32_t replicas = strcmp(key, REPORTED_MIN_ISR) == 0 ? replicas_of(sources) : 0;
+
+    collect(&collector, synonyms[0].key != NULL ? synonyms[0].key : key, 1,
+            cluster_default(sources->image, sources->config, key, replicas, string_of(definition->definition.standard)),
             TOPIC_CONFIG_FROM_DEFAULT);
     ASSERT(collector.count > 0);
     if (strcmp(key, "cleanup.policy") == 0) {
@@ -201,6 +252,7 @@ struct value_reader {
     const struct topic_config_sources *sources;
     struct arena arena;
     struct config_value value;
+    enum topic_config_source source; /* of `value` */
 };
 
 static const struct config_value *effective(struct value_reader *reader, const char *name)
@@ -214,6 +266,7 @@ static const struct config_value *effective(struct value_reader *reader, const c
     topic_config_values(reader->sources, definition, &reader->arena, values);
     read = value_read(definition, 1, values[0].text, &reader->arena, &reader->value);
     ASSERT(read);
+    reader->source = values[0].source;
     return &reader->value;
 }
 
@@ -230,6 +283,15 @@ static int32_t effective_int32(struct value_reader *reader, const char *name)
 static bool effective_boolean(struct value_reader *reader, const char *name)
 {
     return effective(reader, name)->integer != 0;
+}
+
+static int32_t effective_min_isr(struct value_reader *reader)
+{
+    const int32_t minimum = effective_int32(reader, REPORTED_MIN_ISR);
+
+    return reader->source == TOPIC_CONFIG_FROM_DEFAULT && image_has_safe_defaults(reader->sources->image)
+               ? MIN_ISR_UNSET
+               : minimum;
 }
 
 static enum topic_durability effective_durability(struct value_reader *reader)
@@ -335,7 +397,7 @@ void topic_config_effective(const struct topic_config_sources *sources, struct t
     config->message_timestamp_append = string_is(effective(&reader, "message.timestamp.type")->text, "LogAppendTime");
     config->min_cleanable_dirty_ratio = effective(&reader, "min.cleanable.dirty.ratio")->number;
     config->min_compaction_lag_ms = effective_integer(&reader, "min.compaction.lag.ms");
-    config->min_insync_replicas = effective_int32(&reader, "min.insync.replicas");
+    config->min_insync_replicas = effective_min_isr(&reader);
     config->preallocate = effective_boolean(&reader, "preallocate");
     config->retention_bytes = effective_integer(&reader, "retention.bytes");
     config->retention_ms = effective_integer(&reader, "retention.ms");
@@ -358,6 +420,17 @@ int64_t topic_config_integer(const struct topic_config_sources *sources, const c
     integer = effective_integer(&reader, name);
     arena_deinit(&reader.arena);
     return integer;
+}
+
+int32_t topic_config_min_isr(const struct topic_config_sources *sources)
+{
+    struct value_reader reader = {.sources = sources};
+
+    arena_init(&reader.arena, VALUE_ARENA_LIMIT);
+    const int32_t minimum = effective_min_isr(&reader);
+
+    arena_deinit(&reader.arena);
+    return minimum;
 }
 
 int64_t topic_config_backup_retention_ms(const struct topic_config_sources *sources)

@@ -89,6 +89,7 @@ void get_topic(struct request *request)
     const struct topic_image *topic = cataloged_topic(request, &settings);
     char id[UUID_TEXT_SIZE + 1];
     struct mirror_topic mirror;
+    struct partition_image first = {0};
 
     if (topic == NULL) {
         return;
@@ -99,7 +100,9 @@ void get_topic(struct request *request)
               table_row(request_catalog(request)->topics, image_topic_lower_bound(request->loop.image, request->name)),
               &request->viewer, request->json);
     json_member_text(request->json, "id", uuid_format(topic_image_id(topic), id));
-    json_member_number(request->json, "min_insync_replicas", settings.min_insync_replicas);
+    (void)topic_image_partition(topic, 0, &first);
+    json_member_number(request->json, "min_insync_replicas",
+                       partition_image_min_isr(&first, settings.min_insync_replicas));
     json_member_text(request->json, "deletion_warning", internal_topic_loss(request->name));
     (void)mirror_topic_find(request->loop.image, request->name, &mirror);
     json_member_string(request->json, "mirror_link", mirror_is_read_only(mirror.state) ? mirror.link : STRING_NULL);

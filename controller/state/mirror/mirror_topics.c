@@ -1,5 +1,6 @@
 /* Creates, grows and configures mirrors, and configures their groups, through the ordinary decisions and with the link
  * owner's rights. */
+#include "common/config/cluster/safe_defaults.h"
 #include "common/mirror/link_rights.h"
 #include "controller/state/mirror/mirror_decision.h"
 
@@ -99,12 +100,15 @@ static bool select_topic(struct mirror_decision *step, struct mirror_start *star
                                    STRING_ARGS(link.name), STRING_ARGS(step->change->topic));
 }
 
-/* The agent may be of a release that sends no number, and does not know the default in the controllers' files. */
+/* A mirror has at least the default number of replicas, unless the link says otherwise. -1: the default. */
 static int16_t mirror_replication_factor(const struct mirror_decision *step)
 {
-    const int16_t standard = config_int16(step->decision.config, "default.replication.factor");
-
-    return (int16_t)(step->link.replicas > 0 ? step->link.replicas : int64_max(step->change->replicas, standard));
+    if (step->link.replicas > 0) {
+        return (int16_t)step->link.replicas;
+    }
+    return step->change->replicas > default_replication_factor(step->decision.image, step->decision.config)
+               ? (int16_t)step->change->replicas
+               : (int16_t)-1;
 }
 
 static bool create_plain_topic(struct mirror_decision *step)

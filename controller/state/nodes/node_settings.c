@@ -2,11 +2,14 @@
 #include "controller/state/nodes/node_settings.h"
 
 #include "common/base/ids.h"
+#include "common/base/integers.h"
+#include "common/config/cluster/agreed_retention.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/config/members.h"
 #include "common/config/node_config.h"
+#include "common/metadata/features.h"
 #include "controller/state/nodes/directory_epochs.h"
 #include "controller/state/partitions/eligible_leaders.h"
 
@@ -80,6 +83,20 @@ bool node_settings_valid(const struct decision *decision, const struct broker_re
     return true;
 }
 
+/* A node of the previous release keeps its retention to itself, which must not count as the default. */
+static struct string presence_of(const struct broker_registration_request *request)
+{
+    if (request->settings_count < 0) {
+        return STRING_NULL;
+    }
+    for (int32_t i = 0; i < request->features_count; i++) {
+        if (string_is(request->features[i].name, FEATURE_DEFAULTS)) {
+            return STRING(REPORTED_WITH_RETENTION);
+        }
+    }
+    return STRING("true");
+}
+
 void node_settings_register(const struct decision *decision, const struct broker_registration_request *request)
 {
     const int32_t node = request->broker_id;
@@ -90,7 +107,7 @@ void node_settings_register(const struct decision *decision, const struct broker
         !is_cached_class(setting_of(decision, request, REPORTED_DURABILITY))) {
         mark_unsynced(decision, node);
     }
-    record_value(decision, node, REPORTED_PRESENT, request->settings_count >= 0 ? STRING("true") : STRING_NULL);
+    record_value(decision, node, REPORTED_PRESENT, presence_of(request));
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
         record_value(decision, node, reported_keys[i], setting_of(decision, request, reported_keys[i]));
     }
@@ -109,13 +126,49 @@ void node_settings_unregister(const struct decision *decision, int32_t node)
     }
 }
 
-/* The highest minimum in the files of the nodes and of this controller; null if that is the default. */
-static struct string agreed_minimum(const struct decision *decision)
+bool node_settings_all_set(const struct decision *decision, const char *key)
 {
-    const int64_t nodes = reported_largest(decision->image, REPORTED_MIN_ISR);
-    const int64_t own = config_int32(decision->config, REPORTED_MIN_ISR);
+    const size_t count = image_broker_count(decision->image);
+    size_t set = 0;
 
-    return nodes > 1 || own > 1 ? arena_format(decision->arena, "%" PRId64, nodes > own ? nodes : own) : STRING_NULL;
+    while (set < count &&
+           reported_value(decision->image, image_broker_at(decision->image, set)->id, key).data != NULL) {
+        set++;
+    }
+    return config_is_given(decision->config, key) || (count > 0 && set == count);
+}
+
+/* The highest value in the files; null: the default applies. A value below `standard` counts only if no node is left
+ * with the default, so that one node's file cannot weaken the cluster. */
+static struct string agreed_number(const struct decision *decision, const char *key, int64_t standard)
+{
+    const int64_t own = config_is_given(decision->config, key) ? config_int64(decision->config, key) : -1;
+    const int64_t highest = int64_max(reported_largest(decision->image, key), own);
+
+    return highest >= standard || node_settings_all_set(decision, key)
+               ? arena_format(decision->arena, "%" PRId64, highest)
+               : STRING_NULL;
+}
+
+/* The controller creates the topics, so its own file has the last word. */
+static struct string agreed_factor(const struct decision *decision)
+{
+    return config_is_given(decision->config, REPORTED_FACTOR)
+               ? arena_format(decision->arena, "%d", config_int16(decision->config, REPORTED_FACTOR))
+               : agreed_number(decision, REPORTED_FACTOR, SAFE_REPLICAS);
+}
+
+static void agree_on_retention(const struct decision *decision)
+{
+    static const char *const keys[] = {REPORTED_RETENTION_KEYS};
+
+    record_value(decision, -1, REPORTED_PRESENT,
+                 retention_has_reports(decision->image) ? STRING(REPORTED_WITH_RETENTION) : STRING_NULL);
+    for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        const struct string agreed = retention_agree(decision->image, retention_reported_as(keys[i]));
+
+        record_value(decision, -1, keys[i], arena_copy_string(decision->arena, agreed));
+    }
 }
 
 /* The weakest class in the nodes' files. Controllers describe topics with it, in place of what their own files say. */
@@ -149,13 +202,16 @@ void node_settings_agree(const struct decision *decision)
     /* A node of an earlier release commits by its own file, which may have a lower minimum than the others. Replicas
      * that were kept eligible under the higher one would then lack committed records. */
     const bool complete = reported_by_all(image);
-    const struct string minimum = complete ? agreed_minimum(decision) : STRING_NULL;
+    const struct string minimum =
+        complete ? agreed_number(decision, REPORTED_MIN_ISR, SAFE_REPLICAS - 1) : STRING_NULL;
 
     agree_on_acls(decision);
+    agree_on_retention(decision);
+    record_value(decision, -1, REPORTED_FACTOR, agreed_factor(decision));
     record_value(decision, -1, REPORTED_DURABILITY, complete ? agreed_durability(decision) : STRING_NULL);
     if (record_value(decision, -1, REPORTED_MIN_ISR, minimum) &&
         image_config(image, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {
-        eligible_leaders_settle(decision, NULL, minimum.data != NULL ? minimum : STRING("1"));
+        eligible_leaders_settle(decision, NULL, eligible_leaders_file_minimum(image, minimum));
     }
 }
 

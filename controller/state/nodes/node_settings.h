@@ -13,6 +13,8 @@ void node_settings_register(const struct decision *decision, const struct broker
 void node_settings_unregister(const struct decision *decision, int32_t node);
 /* Adds the records that bring the cluster's values up to date with what the registered nodes have reported. */
 void node_settings_agree(const struct decision *decision);
+/* Whether no node is left with the default of the reported `key`: this controller's file sets it, or every node's. */
+bool node_settings_all_set(const struct decision *decision, const char *key);
 
 /* Whether the node acknowledges records of `topic` from the page cache. NULL: of topics without configs. */
 bool node_settings_caches(const struct decision *decision, int32_t node, const struct topic_image *topic);

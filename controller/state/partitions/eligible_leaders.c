@@ -1,7 +1,6 @@
 /* See eligible_leaders.h. */
 #include "controller/state/partitions/eligible_leaders.h"
 
-#include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/topic_config.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/partitions/election.h"
@@ -17,18 +16,19 @@ int32_t eligible_leaders_minimum(const struct decision *decision, const struct t
     const struct topic_config_sources sources = {
         .image = decision->image, .broker_id = -1, .topic = topic != NULL ? topic_image_name(topic) : STRING("")};
 
-    return (int32_t)topic_config_integer(&sources, MIN_INSYNC_REPLICAS);
+    return topic_config_min_isr(&sources);
 }
 
-/* The text was validated when the setting was changed. */
-static int32_t read_minimum(struct string text)
+int32_t eligible_leaders_read_minimum(struct string text, int32_t otherwise)
 {
-    int32_t minimum = 0;
+    int64_t minimum;
 
-    for (size_t i = 0; i < text.size && text.data[i] >= '0' && text.data[i] <= '9' && minimum < INT32_MAX / 10; i++) {
-        minimum = minimum * 10 + (text.data[i] - '0');
-    }
-    return minimum > 0 ? minimum : 1;
+    return config_read_number(text, INT32_MAX, &minimum) ? (int32_t)minimum : otherwise;
+}
+
+int32_t eligible_leaders_file_minimum(const struct image *image, struct string reported)
+{
+    return eligible_leaders_read_minimum(reported, image_has_safe_defaults(image) ? MIN_ISR_UNSET : 1);
 }
 
 static void settle_topic(const struct decision *decision, const struct topic_image *topic, int32_t minimum)
@@ -48,14 +48,7 @@ static void settle_topic(const struct decision *decision, const struct topic_ima
     }
 }
 
-struct string eligible_leaders_cluster_minimum(const struct image *image, struct string dynamic)
-{
-    const struct string minimum = dynamic.data != NULL ? dynamic : reported_value(image, -1, REPORTED_MIN_ISR);
-
-    return minimum.data != NULL ? minimum : STRING("1");
-}
-
-void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, struct string minimum)
+void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, int32_t minimum)
 {
     const struct image *image = decision->image;
 
@@ -63,15 +56,13 @@ void eligible_leaders_settle(const struct decision *decision, const struct topic
         return;
     }
     if (topic != NULL) {
-        settle_topic(decision, topic,
-                     minimum.data != NULL ? read_minimum(minimum) : eligible_leaders_minimum(decision, NULL));
+        settle_topic(decision, topic, minimum);
         return;
     }
-    minimum = eligible_leaders_cluster_minimum(image, minimum);
     for (size_t i = 0; i < image_topic_count(image); i++) {
         topic = image_topic_at(image, i);
         if (image_config(image, CONFIG_TOPIC, topic_image_name(topic), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {
-            settle_topic(decision, topic, read_minimum(minimum));
+            settle_topic(decision, topic, minimum);
         }
     }
 }
@@ -89,7 +80,7 @@ void eligible_leaders_begin(const struct decision *decision)
             decision_set_config(decision, CONFIG_BROKER, broker, STRING(MIN_INSYNC_REPLICAS), STRING_NULL);
         }
     }
-    if (entry != NULL && entry->value.integer > 1 &&
+    if (entry != NULL && entry->source != CONFIG_SOURCE_DEFAULT && entry->value.integer > 1 &&
         image_config(image, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {
         decision_set_config(decision, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS), entry->value.text);
     }

@@ -14,13 +14,16 @@
 #define MIN_INSYNC_REPLICAS "min.insync.replicas"
 
 bool eligible_leaders_enabled(const struct image *image);
-/* The topic's min.insync.replicas. If `topic` is NULL, the value for topics without configs of their own. */
+/* The topic's min.insync.replicas, which may be MIN_ISR_UNSET. If `topic` is NULL, the value for topics without configs
+ * of their own. */
 int32_t eligible_leaders_minimum(const struct decision *decision, const struct topic_image *topic);
-/* The cluster's minimum if its dynamic setting is `dynamic`, or is not set if that is null. Borrowed; never null. */
-struct string eligible_leaders_cluster_minimum(const struct image *image, struct string dynamic);
-/* Adds the records that clear the ELR of partitions whose ISR meets the new `minimum`; a null `minimum` means that the
- * setting is removed. Applies to `topic`, or, if that is NULL, to all topics without a minimum of their own. */
-void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, struct string minimum);
+/* The minimum that a setting with the validated `text` gives, or `otherwise` if that is null. */
+int32_t eligible_leaders_read_minimum(struct string text, int32_t otherwise);
+/* The cluster's minimum without a dynamic setting, if the files agree on `reported`; that is null for the default. */
+int32_t eligible_leaders_file_minimum(const struct image *image, struct string reported);
+/* Adds the records that clear the ELR of partitions whose ISR meets the new `minimum`, which may be MIN_ISR_UNSET.
+ * Applies to `topic`, or, if that is NULL, to all topics without a minimum of their own. */
+void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, int32_t minimum);
 /* Adds the records that go with enabling the feature: removes per-node minimums, and makes a minimum above 1 in the
  * controller's file the cluster's dynamic setting if there is none. */
 void eligible_leaders_begin(const struct decision *decision);

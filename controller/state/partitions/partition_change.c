@@ -1,6 +1,7 @@
 /* See partition_change.h. */
 #include "common/base/ids.h"
 #include "common/metadata/log_starts.h"
+#include "common/metadata/min_isr.h"
 #include "controller/state/partitions/partition_change.h"
 
 
@@ -38,6 +39,11 @@ bool partition_next_active(const struct partition_next *next, const struct parti
         }
     }
     return false;
+}
+
+int32_t partition_next_min_isr(const struct partition_next *next, const struct partition_rules *rules)
+{
+    return min_isr_for(rules->min_isr, next->replica_count - next->adding_count);
 }
 
 /* Removes the members of `others` from `ids` and returns the new count. */
@@ -94,7 +100,7 @@ bool partition_loses_needed_copy(const struct partition_image *partition, const 
         loses = loses || (complete && ids_have(dropped, dropped_count, id));
         kept += complete && !ids_have(dropped, dropped_count, id) ? 1 : 0;
     }
-    return loses && kept < rules->min_isr && kept < next->replica_count - dropped_count;
+    return loses && kept < partition_next_min_isr(next, rules) && kept < next->replica_count - dropped_count;
 }
 
 bool partition_needs_copy(const struct partition_image *partition, const struct partition_rules *rules, int32_t id)
@@ -112,7 +118,7 @@ bool partition_needs_copy(const struct partition_image *partition, const struct 
     }
     /* An eligible replica is a copy, but writes need replicas that are in sync. */
     if (ids_have(next.isr, next.isr_count, id)) {
-        return next.isr_count <= rules->min_isr && next.isr_count < next.replica_count;
+        return next.isr_count <= partition_next_min_isr(&next, rules) && next.isr_count < next.replica_count;
     }
     return replaceable && partition_loses_needed_copy(partition, rules, &next, &id, 1);
 }
@@ -157,8 +163,9 @@ static void choose_isr(const struct partition_image *partition, const struct par
 static int32_t minimum_of(const struct partition_rules *rules, const struct partition_next *next)
 {
     const int32_t settled = next->replica_count - next->adding_count;
+    const int32_t minimum = partition_next_min_isr(next, rules);
 
-    return rules->min_isr < settled ? rules->min_isr : settled;
+    return minimum < settled ? minimum : settled;
 }
 
 /* Whether the leader commits nothing without the replicas that have left the ISR. */
@@ -209,7 +216,8 @@ static bool can_lead(const struct partition_rules *rules, const struct partition
 static int32_t last_known_leader(const struct partition_image *partition, const struct partition_rules *rules,
                                  const struct partition_next *next)
 {
-    return rules->eligible && next->isr_count == 0 && (next->elr_count == 0 || rules->min_isr <= 1) &&
+    return rules->eligible && next->isr_count == 0 &&
+                   (next->elr_count == 0 || partition_next_min_isr(next, rules) <= 1) &&
                    partition->last_known_elr_count == 1 &&
                    partition_next_active(next, rules, partition->last_known_elr[0])
                ? partition->last_known_elr[0]

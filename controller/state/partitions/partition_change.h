@@ -31,7 +31,7 @@ enum partition_election {
 struct partition_rules {
     uint32_t active; /* bit i: replica i of struct partition_next is on an active node and an online directory */
     int32_t lost;    /* a node whose replica may have lost records and leaves the ISR and the ELR; -1: none */
-    int32_t min_isr; /* min.insync.replicas */
+    int32_t min_isr; /* the topic's min.insync.replicas; may be MIN_ISR_UNSET */
     bool eligible;   /* eligible leader replicas are enabled */
     /* Replicas stay eligible at any size of the ISR. False for the leader's own proposal, which releases them, and
      * while nodes may run a release whose leaders would never ask for that. */
@@ -67,6 +67,8 @@ struct partition_next {
 void partition_next_init(struct partition_next *next, const struct partition_image *partition);
 /* Whether node `id` has a replica whose bit is set in rules->active. */
 bool partition_next_active(const struct partition_next *next, const struct partition_rules *rules, int32_t id);
+/* The min.insync.replicas of the partition with the replicas of `next`. */
+int32_t partition_next_min_isr(const struct partition_next *next, const struct partition_rules *rules);
 /* Derives the consequences of the caller's edits to `next`: completes a reassignment that is ready, updates the ISR and
  * the ELR, and elects a leader. */
 void partition_change(const struct partition_image *partition, const struct partition_rules *rules,

@@ -9,6 +9,7 @@
 #include "controller/state/partitions/election.h"
 #include "controller/state/repeats.h"
 #include "controller/state/topics/placement.h"
+#include "controller/state/topics/replica_growth.h"
 
 #include "wire/alter_partition_reassignments.h"
 
@@ -19,6 +20,7 @@ struct moving {
     bool any_count; /* the request allows a change of the replication factor */
     size_t row;     /* the number of the request's partitions before the present one */
     bool skips_space_check;
+    bool changes_factor; /* of a partition of the present topic */
 };
 
 static void fail(struct alter_partition_reassignments_response_responses_partitions *row, enum kafka_error error,
@@ -270,7 +272,7 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
             return;
         }
         if (weakens || (next.isr_count < partition.isr_count && next.isr_count < next.replica_count &&
-                        next.isr_count < rules.min_isr)) {
+                        next.isr_count < partition_next_min_isr(&next, &rules))) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
                  STRING("Canceling the reassignment would leave fewer in-sync replicas than min.insync.replicas: wait "
                         "for the old replicas, or lower that setting."));
@@ -291,6 +293,8 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
             return;
         }
     }
+    moving->changes_factor |=
+        next.replica_count - next.removing_count != partition.replica_count - partition.removing_count;
     rules.active = election_active(decision->image, NULL, &next);
     partition_change(&partition, &rules, &next);
     partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next);
@@ -392,6 +396,10 @@ static void reassign_topic(struct moving *moving, const struct alter_partition_r
         } else {
             reassign_one(moving, topic, &rules, &wanted->partitions[i], row);
         }
+    }
+    if (moving->changes_factor) {
+        replica_growth_end(decision, topic_image_id(topic));
+        moving->changes_factor = false;
     }
 }
 

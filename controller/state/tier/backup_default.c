@@ -6,19 +6,19 @@
 #include "common/metadata/restore.h"
 #include "common/metadata/topic_name.h"
 #include "common/tier/stored.h"
+#include "controller/state/nodes/node_settings.h"
 #include "controller/state/tier/tier_table.h"
 
 /* Of one decision, so that it fits into an entry of the metadata log. */
 #define BACKUP_DEFAULT_RECORDS_MAX 20000
 #define KEPT_RECENTLY_MS 60000
 
-static bool backup_default_is_wanted(const struct decision *decision)
+bool backup_default_is_wanted(const struct decision *decision, bool safe_defaults)
 {
     const struct image *image = decision->image;
     const struct string dynamic = image_config(image, CONFIG_BROKER, STRING(""), STRING(REPORTED_BACKUP));
 
-    /* A node of an earlier release would erase the copies of topics that have no setting of their own. */
-    if (!tier_has_backup_state(image) || uuid_is_zero(tier_store_id(image))) {
+    if (uuid_is_zero(tier_store_id(image))) {
         return false;
     }
     if (dynamic.data != NULL) {
@@ -29,7 +29,10 @@ static bool backup_default_is_wanted(const struct decision *decision)
             return true;
         }
     }
-    return config_boolean(decision->config, REPORTED_BACKUP);
+    if (config_is_given(decision->config, REPORTED_BACKUP)) {
+        return config_boolean(decision->config, REPORTED_BACKUP);
+    }
+    return safe_defaults && !node_settings_all_set(decision, REPORTED_BACKUP);
 }
 
 /* Whether an earlier decision of the same change has dealt with the topic. */
@@ -46,7 +49,9 @@ static bool copies_were_just_kept(const struct decision *decision, const struct 
 void backup_default_agree(const struct decision *decision)
 {
     const struct image *image = decision->image;
-    const bool wanted = backup_default_is_wanted(decision);
+    /* A node of an earlier release would erase the copies of topics that have no setting of their own. */
+    const bool wanted =
+        tier_has_backup_state(image) && backup_default_is_wanted(decision, image_has_safe_defaults(image));
 
     /* During a restore, the nodes have yet to report their files. */
     if (wanted == tier_backup_is_default(image) || image_restore_is_pending(image)) {

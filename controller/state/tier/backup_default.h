@@ -5,6 +5,8 @@
 
 #include "controller/state/decision.h"
 
+/* Whether the cluster has a store and its settings ask for backups, with or without FEATURE_DEFAULTS. */
+bool backup_default_is_wanted(const struct decision *decision, bool safe_defaults);
 /* Adds records if the settings ask for another value than the recorded one: one for each topic that follows it, and
  * then the value. Many topics need several decisions. Without a change it takes time in proportion to the nodes. */
 void backup_default_agree(const struct decision *decision);

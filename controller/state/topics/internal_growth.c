@@ -4,9 +4,8 @@
 #include "common/config/cluster/internal_topics.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/nodes/node_settings.h"
-#include "controller/state/partitions/election.h"
 #include "controller/state/partitions/eligible_leaders.h"
-#include "controller/state/topics/placement.h"
+#include "controller/state/topics/replica_growth.h"
 
 /* A class that was set on the topic itself is the operator's choice and stays. */
 static void raise_class(const struct decision *decision, const struct topic_image *topic)
@@ -19,36 +18,6 @@ static void raise_class(const struct decision *decision, const struct topic_imag
             decision_set_config(decision, CONFIG_TOPIC, topic_image_name(topic), STRING("durability"), STRING("fsync"));
             node_settings_class_changes(decision, &(struct unsynced_marks){0}, topic, -1, STRING("fsync"));
             return;
-        }
-    }
-}
-
-/* Starts ordinary reassignments. A partition that is being reassigned, or has no leader to copy from, comes later. */
-static void add_replicas(const struct decision *decision, const struct topic_image *topic, int32_t factor)
-{
-    const struct partition_rules topic_rules = election_rules(decision, topic);
-    struct partition_image partition;
-    struct placement placement;
-
-    placement_init(&placement, decision->image, decision->seed, decision->arena);
-    placement_begin_topic(&placement, topic);
-    for (int32_t i = 0;
-         decision->records->count < decision->elections_max && topic_image_partition(topic, i, &partition); i++) {
-        struct partition_rules rules = topic_rules;
-        struct partition_next next;
-
-        if (partition.leader < 0 || partition.adding_count > 0 || partition.removing_count > 0) {
-            continue;
-        }
-        partition_next_init(&next, &partition);
-        while (next.replica_count < factor &&
-               placement_add(&placement, next.replica_count, next.replicas, next.directories)) {
-            next.adding[next.adding_count++] = next.replicas[next.replica_count++];
-        }
-        if (next.adding_count > 0) {
-            rules.active = election_active(decision->image, NULL, &next);
-            partition_change(&partition, &rules, &next);
-            partition_change_add(decision, topic_image_id(topic), i, &partition, &next);
         }
     }
 }
@@ -71,7 +40,10 @@ void internal_topics_grow(const struct decision *decision)
         }
         if (strength.replicas < strength.replicas_wanted && (size_t)strength.replicas < image_broker_count(image) &&
             image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_MOVES) {
-            add_replicas(decision, strength.topic, strength.replicas_wanted);
+            struct placement placement;
+
+            placement_init(&placement, image, decision->seed, decision->arena);
+            replica_growth_add(decision, &placement, strength.topic, strength.replicas_wanted);
         }
     }
 }

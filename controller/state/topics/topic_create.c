@@ -3,12 +3,14 @@
 
 #include "common/base/assert.h"
 #include "common/base/prng.h"
+#include "common/config/cluster/safe_defaults.h"
 #include "common/config/cluster/topic_config.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
 #include "controller/state/tier/backup_default.h"
 #include "controller/state/tier/tier_table.h"
 #include "controller/state/topics/assignment.h"
+#include "controller/state/topics/replica_growth.h"
 #include "controller/state/topics/topic_name.h"
 
 #include "wire/create_topics.h"
@@ -24,6 +26,7 @@ struct creation {
     struct topic_name_search names;
     struct prng prng;
     int32_t partitions_left;
+    int16_t default_factor;
     int hints; /* topic_config_unknown */
 };
 
@@ -34,6 +37,7 @@ struct new_topic {
     struct assignment assignment;
     struct config_image *configs; /* canonical */
     bool collides;                /* with one before it in the request */
+    bool grows;                   /* its replication factor follows the number of nodes */
 };
 
 static void fail(struct new_topic *topic, enum kafka_error error, struct string text)
@@ -120,7 +124,8 @@ static bool check_assignment(const struct creation *creation, struct new_topic *
     } else {
         topic->assignment = (struct assignment){
             .count = partitions == -1 ? config_int32(config, "num.partitions") : partitions,
-            .replication = replication == -1 ? config_int16(config, "default.replication.factor") : replication};
+            .replication = replication == -1 ? creation->default_factor : replication};
+        topic->grows = replication == -1 && default_replication_follows_nodes(creation->decision->image, config);
     }
     error = assignment_check(creation->decision, &creation->placement, &topic->assignment, &text);
     if (error != ERROR_NONE) {
@@ -153,7 +158,8 @@ static struct topic_config_sources config_sources(const struct creation *creatio
                                          .broker_id = -1,
                                          .topic = topic->request->name,
                                          .overrides = topic->configs,
-                                         .override_count = (size_t)topic->request->configs_count};
+                                         .override_count = (size_t)topic->request->configs_count,
+                                         .replicas = topic->assignment.replication};
 }
 
 static bool check_configs(struct creation *creation, struct new_topic *topic)
@@ -242,6 +248,9 @@ static void add_records(struct creation *creation, const struct new_topic *topic
         tier_table_config_set(decision, id, topic->configs[i]);
     }
     backup_default_topic_created(decision, record->name, id, topic->configs, topic->request->configs_count);
+    if (topic->grows) {
+        replica_growth_begin(decision, id, topic->assignment.replication);
+    }
     placement_begin_topic(&creation->placement, NULL);
     assignment_add(decision, &creation->placement, &topic->assignment, id);
     topic->response->topic_id = id;
@@ -305,7 +314,8 @@ void topic_table_create(const struct decision *decision, const struct create_top
     struct creation creation = {.decision = decision,
                                 .request = request,
                                 .policy = decision_policy(decision),
-                                .partitions_left = assignment_partitions_left(decision->image)};
+                                .partitions_left = assignment_partitions_left(decision->image),
+                                .default_factor = default_replication_factor(decision->image, decision->config)};
     const enum repeat *repeats = find_repeats(decision, request, false);
     const enum repeat *collisions = find_repeats(decision, request, true);
 

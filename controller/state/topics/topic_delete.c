@@ -7,6 +7,7 @@
 #include "controller/state/repeats.h"
 #include "controller/state/tier/final_backup.h"
 #include "controller/state/tier/tier_table.h"
+#include "controller/state/topics/replica_growth.h"
 
 #include "wire/delete_topics.h"
 
@@ -102,6 +103,7 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
         return;
     }
     mirror_table_topic_deleted(decision, row->name);
+    replica_growth_end(decision, row->topic_id);
     row->undelete_ms = tier_table_topic_deleted(decision, target->topic, deletion->purge);
     record = record_list_add(decision->records, METADATA_REMOVE_TOPIC_RECORD);
     record->topic_id = row->topic_id;

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/integers.h"
+#include "common/config/cluster/safe_defaults.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/mirror/stored.h"
@@ -142,7 +143,7 @@ static int16_t replicas_of_new_mirror(const struct planner *planner)
     }
     if (input->link->replicas <= 0) {
         return (int16_t)int64_max(int64_min(planner->source_replicas, nodes),
-                                  config_int16(input->config, "default.replication.factor"));
+                                  default_replication_factor(input->image, input->config));
     }
     if (input->link->replicas > nodes) {
         findings_add(planner->findings, FINDING_ERROR, "too_few_nodes", STRING_NULL,
@@ -392,8 +393,8 @@ static void compare_setting(const struct planner *planner, const struct describe
         !tier_backup_is_default(planner->input->image)) {
         loss.name = "default_differs";
         report_difference(planner, loss,
-                          STRING("the source backs up its topics by default, and this cluster does not; with a store, "
-                                 "run millrace config set cluster log.remote.backup.enable=true"));
+                          STRING("the source backs up its topics by default, and this cluster does not; it needs a "
+                                 "store, and no log.remote.backup.enable=false"));
         return;
     }
     if (loss.size > 0) {
@@ -431,8 +432,10 @@ struct topic_plan topic_plan_make(const struct topic_plan_input *input, struct a
     }
     if (input->exists) {
         plan->replicas = replicas_of_mirror(image_topic_by_name(input->image, name));
+        planner.defaults.replicas = plan->replicas;
     } else {
         plan->replicas = replicas_of_new_mirror(&planner);
+        planner.defaults.replicas = plan->replicas;
         plan_initial_settings(&planner);
     }
     plan->tiered = string_is(local_value(&planner, STRING(TIERED), false).text, "true");

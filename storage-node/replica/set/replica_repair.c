@@ -227,7 +227,7 @@ static bool repair_isr_can_spare(const struct partition *partition)
     const struct partition_role *role = &partition->role;
     const int32_t others = role->isr_count - (repair_in_isr(partition, partition->host->node_id) ? 1 : 0);
 
-    return others >= partition->topic->config.min_insync_replicas || others >= role->replica_count - 1;
+    return others >= partition_min_isr(partition) || others >= role->replica_count - 1;
 }
 
 bool replica_repair_is_due(const struct partition *partition)

@@ -57,6 +57,8 @@ static const char *const NODE_SETTINGS[] = {"transaction.state.log.num.partition
                                             "log.retention.ms=-1",
                                             "log.local.retention.ms=1",
                                             "log.roll.ms=500",
+                                            "log.remote.backup.enable=false",
+                                            "remote.backup.retention.ms=0",
                                             NULL};
 
 static inline struct kafka_route to_any_node(void)

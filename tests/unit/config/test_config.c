@@ -87,7 +87,6 @@ static void defaults_are_kafkas(void **state)
     assert_int_equal(config_int32(fixture->config, "log.segment.bytes"), 1 << 30);
     assert_int_equal(config_int32(fixture->config, "message.max.bytes"), 1048588);
     assert_true(config_boolean(fixture->config, "auto.create.topics.enable"));
-    assert_int_equal(config_int16(fixture->config, "default.replication.factor"), 1);
     assert_true(config_int64(fixture->config, "log.flush.interval.messages") == INT64_MAX);
     assert_true(config_is_null(fixture->config, "log.flush.interval.ms"));
     assert_null(config_string(fixture->config, "broker.rack"));
@@ -116,7 +115,7 @@ static void a_flag_beats_the_environment_which_beats_the_file(void **state)
     assert_int_equal(config_int32(fixture->config, "min.insync.replicas"), 2);
     assert_int_equal(config_find(fixture->config, STRING("min.insync.replicas"))->source, CONFIG_SOURCE_FILE);
     assert_int_equal(config_find(fixture->config, STRING("min.insync.replicas"))->line, 5);
-    assert_string_equal(config_find(fixture->config, STRING("min.insync.replicas"))->standard.text.data, "1");
+    assert_string_equal(config_find(fixture->config, STRING("min.insync.replicas"))->standard.text.data, "2");
 }
 
 static void everything_may_come_without_a_file(void **state)

@@ -75,7 +75,7 @@ static void a_new_cluster_finalizes_its_features(void **state)
     request.client_software_version = STRING("1");
     response = client_call(&fixture->client, API_API_VERSIONS, 4, &request);
     assert_int_equal(response->error_code, ERROR_NONE);
-    assert_int_equal(response->finalized_features_count, 11);
+    assert_int_equal(response->finalized_features_count, 12);
     assert_true(string_is(response->finalized_features[0].name, "metadata.version"));
     assert_int_equal(response->finalized_features_epoch, image_offset(image_of(fixture)));
 }

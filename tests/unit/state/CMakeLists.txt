@@ -6,5 +6,5 @@ millrace_test(test_state
             test_quotas.c test_restore.c test_tokens.c
             test_log_starts.c test_lost_tails.c
             test_impaired.c test_mirrors.c
-            test_tier.c
+            test_tier.c settings/test_safe_defaults.c
     LINK test_image_hash controller_balancer controller_state metadata topic_config config wire base COST 20)

@@ -65,9 +65,11 @@ void release_eligible(struct fixture *fixture, const char *topic);
 struct create_topics_request topic_request(struct fixture *fixture, const char *name, int32_t partitions);
 /* Decides; *response is the topic's row. */
 struct create_topics_response_topics create_topic(struct fixture *fixture, const struct create_topics_request *request);
-/* Creates and commits; asserts success. */
+/* Creates and commits; asserts success. The first gives the topic one replica. */
 void must_create(struct fixture *fixture, const char *name, int32_t partitions);
 void must_create_replicated(struct fixture *fixture, const char *name, int32_t partitions, int16_t replication);
+/* Sets a config, or deletes it if `value` is NULL, and commits; asserts success. */
+void must_set_config(struct fixture *fixture, int8_t type, const char *resource, const char *key, const char *value);
 struct partition_image partition_of(const struct fixture *fixture, const char *topic, int32_t index);
 
 int run_acl_tests(void);
@@ -89,6 +91,7 @@ int run_partition_tests(void);
 int run_placement_tests(void);
 int run_quota_tests(void);
 int run_restore_tests(void);
+int run_safe_default_tests(void);
 int run_session_tests(void);
 int run_tier_tests(void);
 int run_token_tests(void);

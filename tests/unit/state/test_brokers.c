@@ -100,13 +100,13 @@ static void texts_of_a_registration_have_bounds(void **state)
     request.rack = (struct string){text, 250};
     assert_int_equal(try_register(fixture, &request), ERROR_INVALID_REGISTRATION);
     request.rack.size = 249;
-    request.features_count = 12;
+    request.features_count = 13;
     request.features = (struct broker_registration_request_features[]){
         request.features[0], request.features[1], request.features[2], request.features[3],
         request.features[4], request.features[5], request.features[6], request.features[7],
-        request.features[8], request.features[9], request.features[10], {{text, 250}, 1, 1}};
+        request.features[8], request.features[9], request.features[10], request.features[11], {{text, 250}, 1, 1}};
     assert_int_equal(try_register(fixture, &request), ERROR_INVALID_REGISTRATION);
-    request.features[11].name.size = 249;
+    request.features[12].name.size = 249;
     assert_int_equal(try_register(fixture, &request), ERROR_NONE);
 }
 
@@ -469,7 +469,7 @@ static void a_cluster_is_bootstrapped_once(void **state)
     commit(fixture);
     assert_int_equal(image_feature(fixture->image, STRING("metadata.version")), METADATA_VERSION_MAX);
     assert_int_equal(image_feature(fixture->image, STRING("eligible.leader.replicas.version")), 1);
-    assert_int_equal(image_feature_count(fixture->image), 11);
+    assert_int_equal(image_feature_count(fixture->image), 12);
     feature_table_bootstrap(decide(fixture));
     assert_int_equal(fixture->records.count, 0);
 }

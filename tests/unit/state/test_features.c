@@ -1,6 +1,7 @@
 /* Finalized features, and what eligible leader replicas need of the minimum of in-sync replicas. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/metadata/min_isr.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/restore.h"
 
@@ -74,7 +75,7 @@ static void the_minimum_of_the_file_becomes_the_clusters(void **state)
 
     start_nodes(fixture, 0);
     assert_null(image_config(fixture->image, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS)).data);
-    assert_int_equal(eligible_leaders_minimum(decide(fixture), NULL), 1);
+    assert_int_equal(eligible_leaders_minimum(decide(fixture), NULL), MIN_ISR_UNSET);
     image_unref(fixture->image);
     fixture->image = image_create();
     fixture_configure(fixture, "min.insync.replicas=2", NULL);

@@ -123,6 +123,7 @@ static void leave_without_leader(struct fixture *fixture)
     fixture_configure(fixture, "unclean.leader.election.enable=true", NULL);
     start_nodes(fixture, 3);
     must_create_replicated(fixture, "a", 1, 3);
+    must_set_config(fixture, CONFIG_TOPIC, "a", "min.insync.replicas", "1");
     fixture->unclean_later = true;
     heartbeat(fixture, 1, true, false);
     heartbeat(fixture, 2, true, false);

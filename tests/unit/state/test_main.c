@@ -235,7 +235,7 @@ void must_create_replicated(struct fixture *fixture, const char *name, int32_t p
 
 void must_create(struct fixture *fixture, const char *name, int32_t partitions)
 {
-    must_create_replicated(fixture, name, partitions, -1);
+    must_create_replicated(fixture, name, partitions, 1);
 }
 
 struct partition_image partition_of(const struct fixture *fixture, const char *topic, int32_t index)
@@ -246,6 +246,20 @@ struct partition_image partition_of(const struct fixture *fixture, const char *t
     assert_non_null(found);
     assert_true(topic_image_partition(found, index, &partition));
     return partition;
+}
+
+void must_set_config(struct fixture *fixture, int8_t type, const char *resource, const char *key, const char *value)
+{
+    struct incremental_alter_configs_request_resources_configs config = {
+        .name = string_of(key), .config_operation = value == NULL ? 1 : 0, .value = string_of(value)};
+    struct incremental_alter_configs_request_resources row = {
+        .resource_type = type, .resource_name = string_of(resource), .configs_count = 1, .configs = &config};
+    const struct incremental_alter_configs_request request = {.resources_count = 1, .resources = &row};
+    struct incremental_alter_configs_response response;
+
+    config_table_alter(decide(fixture), &request, &response);
+    assert_int_equal(response.responses[0].error_code, ERROR_NONE);
+    commit(fixture);
 }
 
 int main(void)
@@ -272,6 +286,7 @@ int main(void)
     failed += run_impaired_tests();
     failed += run_move_tests();
     failed += run_node_setting_tests();
+    failed += run_safe_default_tests();
     failed += run_quota_tests();
     failed += run_restore_tests();
     failed += run_session_tests();

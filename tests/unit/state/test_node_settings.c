@@ -1,5 +1,5 @@
 /* Settings that nodes report: what elections make of them, and the internal topics that follow them. */
-#include "tests/unit/state/fixture.h"
+#include "tests/unit/state/settings/nodes.h"
 
 #include "common/base/ids.h"
 #include "common/config/cluster/internal_topics.h"
@@ -7,74 +7,15 @@
 #include "common/config/cluster/topic_config.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/partitions/eligible_leaders.h"
-#include "controller/state/partitions/partition_table.h"
-#include "controller/state/topics/internal_growth.h"
-
-#include "wire/alter_partition.h"
 
 #define OFFSETS "__consumer_offsets"
 #define TRANSACTIONS "__transaction_state"
-
-enum restart { AFTER_POWER_CUT, AFTER_KILL };
-
-/* Registers a new process of the node, whose file has one setting, or none if `key` is NULL. */
-static int16_t register_with(struct fixture *fixture, int32_t id, enum restart restart, const char *key,
-                             const char *value)
-{
-    const struct decision *decision = decide(fixture);
-    const struct broker_image *before = image_broker(fixture->image, id);
-    struct broker_registration_request request = registration_of(fixture, id, (uint8_t)fixture->seed);
-    struct broker_registration_request_settings setting = {.name = string_of(key), .value = string_of(value)};
-    struct broker_registration_response response;
-
-    request.settings_count = key != NULL;
-    request.settings = &setting;
-    request.previous_broker_epoch = restart == AFTER_KILL ? before->epoch : -1;
-    request.metadata_offset = image_offset(fixture->image);
-    heartbeat_table_remove(&fixture->heartbeats, id);
-    broker_table_register(decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
-    commit(fixture);
-    return response.error_code;
-}
-
-static void upkeep(struct fixture *fixture)
-{
-    node_settings_agree(decide(fixture));
-    commit(fixture);
-    internal_topics_grow(decide(fixture));
-    commit(fixture);
-}
-
-static void start_with(struct fixture *fixture, int32_t first, int32_t last, const char *key, const char *value)
-{
-    start_nodes(fixture, 0);
-    for (int32_t id = first; id <= last; id++) {
-        assert_int_equal(register_with(fixture, id, AFTER_POWER_CUT, key, value), ERROR_NONE);
-        heartbeat(fixture, id, false, false);
-    }
-    upkeep(fixture);
-}
-
-/* A null value deletes. */
-static void set_config(struct fixture *fixture, int8_t type, const char *resource, const char *key, const char *value)
-{
-    struct incremental_alter_configs_request_resources_configs config = {
-        .name = string_of(key), .config_operation = value == NULL ? 1 : 0, .value = string_of(value)};
-    struct incremental_alter_configs_request_resources row = {
-        .resource_type = type, .resource_name = string_of(resource), .configs_count = 1, .configs = &config};
-    const struct incremental_alter_configs_request request = {.resources_count = 1, .resources = &row};
-    struct incremental_alter_configs_response response;
-
-    config_table_alter(decide(fixture), &request, &response);
-    assert_int_equal(response.responses[0].error_code, ERROR_NONE);
-    commit(fixture);
-}
 
 /* The topic "t" on nodes 1 and 2 with a minimum of two, so that a fenced node is eligible. */
 static void create_pair(struct fixture *fixture)
 {
     must_create_replicated(fixture, "t", 1, 2);
-    set_config(fixture, CONFIG_TOPIC, "t", MIN_INSYNC_REPLICAS, "2");
+    must_set_config(fixture, CONFIG_TOPIC, "t", MIN_INSYNC_REPLICAS, "2");
 }
 
 static bool is_eligible(const struct fixture *fixture, int32_t id)
@@ -192,7 +133,7 @@ static void a_dynamic_class_counts_for_its_node_only(void **state)
 
     start_with(fixture, 1, 2, NULL, NULL);
     create_pair(fixture);
-    set_config(fixture, CONFIG_BROKER, "1", REPORTED_DURABILITY, "interval");
+    must_set_config(fixture, CONFIG_BROKER, "1", REPORTED_DURABILITY, "interval");
     assert_false(eligible_after_power_cut(fixture, 1));
     assert_true(eligible_after_power_cut(fixture, 2));
 }
@@ -204,12 +145,12 @@ static void a_stronger_class_counts_once_the_node_has_synced(void **state)
 
     start_with(fixture, 1, 2, NULL, NULL);
     create_pair(fixture);
-    set_config(fixture, CONFIG_TOPIC, "t", "durability", "memory");
-    set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
+    must_set_config(fixture, CONFIG_TOPIC, "t", "durability", "memory");
+    must_set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
     first = reported_number(fixture->image, 1, REPORTED_UNSYNCED_MARK);
-    set_config(fixture, CONFIG_TOPIC, "t", "durability", NULL);
-    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
-    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, NULL);
+    must_set_config(fixture, CONFIG_TOPIC, "t", "durability", NULL);
+    must_set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
+    must_set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, NULL);
     confirm_mark(fixture, 1, first); /* too old */
     confirm_mark(fixture, 2, reported_number(fixture->image, 2, REPORTED_UNSYNCED_MARK));
     assert_false(eligible_after_power_cut(fixture, 1));
@@ -223,7 +164,7 @@ static void a_class_that_changes_while_a_node_is_down_does_not_save_it(void **st
     start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
     create_pair(fixture);
     heartbeat(fixture, 1, true, false);
-    set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
+    must_set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
     assert_false(eligible_after_power_cut(fixture, 1));
 }
 
@@ -279,7 +220,7 @@ static void the_highest_minimum_in_the_files_counts_for_all(void **state)
     /* A node of an earlier release would commit by a minimum of its own. */
     register_node(fixture, 3, 0);
     upkeep(fixture);
-    assert_int_equal(eligible_leaders_minimum(decide(fixture), NULL), 1);
+    assert_int_equal(eligible_leaders_minimum(decide(fixture), NULL), MIN_ISR_UNSET);
     assert_false(is_eligible(fixture, 1));
 }
 
@@ -290,33 +231,6 @@ static void a_bad_value_is_refused_and_an_unknown_key_ignored(void **state)
     assert_int_equal(register_with(fixture, 1, AFTER_POWER_CUT, REPORTED_MIN_ISR, "0"), ERROR_INVALID_REGISTRATION);
     assert_int_equal(register_with(fixture, 1, AFTER_POWER_CUT, "of.a.later.release", "x"), ERROR_NONE);
     assert_null(reported_value(fixture->image, 1, "of.a.later.release").data);
-}
-
-/* The leader reports all replicas of the topic's only partition in sync. */
-static void catch_up(struct fixture *fixture, const char *name)
-{
-    const struct partition_image partition = partition_of(fixture, name, 0);
-    int32_t isr[METADATA_REPLICAS_MAX];
-    struct alter_partition_request_topics_partitions row = {.leader_epoch = partition.leader_epoch,
-                                                            .partition_epoch = partition.partition_epoch,
-                                                            .new_isr_count = partition.replica_count,
-                                                            .new_isr = isr};
-    struct alter_partition_request_topics topic = {
-        .topic_id = topic_image_id(image_topic_by_name(fixture->image, string_of(name))),
-        .partitions_count = 1,
-        .partitions = &row};
-    const struct alter_partition_request request = {
-        .broker_id = partition.leader,
-        .broker_epoch = image_broker(fixture->image, partition.leader)->epoch,
-        .topics_count = 1,
-        .topics = &topic};
-    struct alter_partition_response response;
-
-    memcpy(isr, partition.replicas, (size_t)partition.replica_count * sizeof(isr[0]));
-    partition_table_alter(decide(fixture), &request, &response);
-    assert_int_equal(response.topics[0].partitions[0].error_code, ERROR_NONE);
-    commit(fixture);
-    upkeep(fixture);
 }
 
 static void an_internal_topic_grows_as_nodes_join(void **state)
@@ -351,11 +265,11 @@ static void an_internal_topic_keeps_the_factor_and_the_class_that_were_asked_for
 
     start_with(fixture, 1, 3, REPORTED_OFFSETS_FACTOR, "1");
     must_create_replicated(fixture, OFFSETS, 1, 1);
-    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
+    must_set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
     upkeep(fixture);
     assert_int_equal(partition_of(fixture, OFFSETS, 0).replica_count, 1);
     assert_int_equal(described_class(fixture, OFFSETS), TOPIC_DURABILITY_FSYNC);
-    set_config(fixture, CONFIG_TOPIC, OFFSETS, "durability", "interval");
+    must_set_config(fixture, CONFIG_TOPIC, OFFSETS, "durability", "interval");
     upkeep(fixture);
     assert_int_equal(described_class(fixture, OFFSETS), TOPIC_DURABILITY_INTERVAL);
 }
@@ -387,7 +301,7 @@ static bool eligible_after_both(struct fixture *fixture, bool topic_first, const
         .resource_type = CONFIG_TOPIC, .resource_name = STRING("t"), .configs_count = 1, .configs = &configs[0]};
     rows[topic_first] = (struct incremental_alter_configs_request_resources){
         .resource_type = CONFIG_BROKER, .resource_name = STRING(""), .configs_count = 1, .configs = &configs[1]};
-    set_config(fixture, CONFIG_BROKER, "", MIN_INSYNC_REPLICAS, before);
+    must_set_config(fixture, CONFIG_BROKER, "", MIN_INSYNC_REPLICAS, before);
     heartbeat(fixture, 2, true, false);
     assert_true(is_eligible(fixture, 2));
     config_table_alter(decide(fixture),

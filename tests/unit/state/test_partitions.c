@@ -607,6 +607,7 @@ static void a_replica_that_resigns_leaves_the_isr_unless_it_is_the_last(void **s
 
     start_nodes(fixture, 3);
     must_create_replicated(fixture, "a", 1, 3);
+    must_set_config(fixture, CONFIG_TOPIC, "a", "min.insync.replicas", "1");
     memcpy(nodes, partition_of(fixture, "a", 0).replicas, sizeof(nodes));
     assert_int_equal(resign(fixture, nodes[1]), ERROR_NONE);
     assert_int_equal(partition_of(fixture, "a", 0).leader, nodes[0]);

@@ -483,6 +483,8 @@ static void topics_without_a_setting_follow_the_backup_default(void **state)
     ACCEPTED(CONFIG_TOPIC, "new", ENABLE, "true");
     assert_false(is_copied(fixture, "new"));
     set_backup_default(fixture, NULL);
+    assert_true(is_copied(fixture, "old"));
+    set_backup_default(fixture, "false");
     assert_false(is_copied(fixture, "old"));
     assert_int_equal(delete_topic(fixture, "old", false), DAY_MS);
 }

@@ -30,7 +30,7 @@ static void a_topic_gets_an_id_partitions_leaders_and_configs(void **state)
     row = create_topic(fixture, &request);
     assert_int_equal(row.error_code, ERROR_NONE);
     assert_int_equal(row.num_partitions, 4);
-    assert_int_equal(row.replication_factor, 1);
+    assert_int_equal(row.replication_factor, 2);
     assert_false(uuid_is_zero(row.topic_id));
     for (int32_t i = 0; i < row.configs_count; i++) {
         if (string_is(row.configs[i].name, "retention.ms")) {
@@ -52,7 +52,7 @@ static void a_topic_gets_an_id_partitions_leaders_and_configs(void **state)
         assert_int_equal(partition.leader, partition.replicas[0]);
         assert_int_equal(partition.leader_epoch, 0);
         assert_int_equal(partition.partition_epoch, 0);
-        assert_int_equal(partition.isr_count, 1);
+        assert_int_equal(partition.isr_count, 2);
         assert_false(uuid_is_zero(partition.directories[0]));
     }
     assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("orders"), STRING("retention.ms")),

@@ -5,6 +5,7 @@
 #include "common/base/version.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/config/cluster/safe_defaults.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
@@ -121,7 +122,7 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
         .scrape_age_ms = facts->scraped_ms > 0 ? int64_max(self->now_ms - facts->scraped_ms, 0) : -1,
         .authorizer = acls.enabled,
         .allow_if_no_acl = acls.allow_if_no_acl,
-        .replication_factor = config_int16(config, "default.replication.factor"),
+        .replication_factor = default_replication_factor(facts->image, config),
         .min_insync_replicas = (int32_t)topic_config_integer(&new_topic, REPORTED_MIN_ISR),
         .fsync = topic_config_durability(&new_topic) == TOPIC_DURABILITY_FSYNC,
         .unclean_election = topic_config_integer(&new_topic, "unclean.leader.election.enable") != 0,
@@ -136,7 +137,9 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
     setup->state_backup.interval_ms = config_int64(config, "remote.backup.interval.ms");
     setup->topic_backup.interval_ms = config_int64(config, "remote.backup.topic.interval.ms");
     if (node) {
-        report_internal_topic(setup, config_int64(config, REPORTED_OFFSETS_FACTOR), setup->min_insync_replicas);
+        const int16_t offsets_factor = config_int16(config, REPORTED_OFFSETS_FACTOR);
+
+        report_internal_topic(setup, offsets_factor, min_isr_for(topic_config_min_isr(&new_topic), offsets_factor));
         report_internal_topic(setup, config_int64(config, REPORTED_TRANSACTIONS_FACTOR),
                               config_int64(config, REPORTED_TRANSACTIONS_MIN_ISR));
         report_internal_topic(setup, config_int64(config, REPORTED_SHARE_FACTOR),

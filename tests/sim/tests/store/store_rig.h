@@ -38,13 +38,16 @@ struct site {
     const char *const *node_settings;
 };
 
-static const char *const CONTROLLER_SETTINGS[] = {"remote.backup.interval.ms=1000", NULL};
+/* Each test chooses the topics that are backed up, and waits only seconds for earlier backups to expire. */
+static const char *const CONTROLLER_SETTINGS[] = {"remote.backup.interval.ms=1000", "log.remote.backup.enable=false",
+                                                  NULL};
 static const char *const NODE_SETTINGS[] = {"offsets.topic.num.partitions=2",
                                             "offsets.retention.minutes=1",
                                             "offsets.retention.check.interval.ms=1000",
                                             "transaction.state.log.num.partitions=1",
                                             "remote.backup.interval.ms=1000",
                                             "remote.backup.topic.interval.ms=1000",
+                                            "remote.backup.retention.ms=0",
                                             "remote.upload.interval.ms=500",
                                             "remote.log.manager.task.interval.ms=30000",
                                             "log.retention.ms=-1",

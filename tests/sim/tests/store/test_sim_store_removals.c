@@ -11,6 +11,7 @@ static int setup_hourly(void **state)
     static const char *const settings[] = {"offsets.topic.num.partitions=1",
                                            "transaction.state.log.num.partitions=1",
                                            "remote.backup.interval.ms=1000",
+                                           "remote.backup.retention.ms=0",
                                            "log.retention.check.interval.ms=1000",
                                            "log.retention.ms=-1",
                                            NULL};
