@@ -3,6 +3,7 @@
  * asked. */
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
+#include "cli/cluster/upgrade_changes.h"
 #include "common/base/version.h"
 #include "common/config/cluster/feature_support.h"
 #include "common/wire/error.h"
@@ -220,6 +221,7 @@ static bool query_controllers(struct cli *cli, struct server *server, struct fea
     return known;
 }
 
+/* Leaves the JSON object open. */
 static void print_features(struct cli *cli, const struct features *features)
 {
     struct table table;
@@ -245,7 +247,10 @@ static void print_features(struct cli *cli, const struct features *features)
         table_cell(&table, "%d", features->list[i].level);
         table_cell(&table, "%d", features->list[i].level_max);
     }
-    cli_rows_end(cli, &table, true);
+    if (cli->json) {
+        json_end_array(&cli->writer);
+    }
+    cli_rows_end(cli, &table, !cli->json);
 }
 
 /* Returns the number of levels to raise. `updates` must have capacity for all features. */
@@ -263,39 +268,52 @@ static int32_t find_updates(const struct features *features, struct update_featu
     return count;
 }
 
+static void note_raised(const struct cli *cli, struct features *features)
+{
+    for (int i = 0; i < features->count; i++) {
+        if (features->list[i].level < features->list[i].level_max && !cli->json) {
+            cli_note("raised %.*s from %d to %d", STRING_ARGS(features->list[i].name), features->list[i].level,
+                     features->list[i].level_max);
+        }
+        features->list[i].level = features->list[i].level_max;
+    }
+}
+
+/* Raises the levels, or in a dry run has the controller check that, and prints the result. */
 static int raise_levels(struct cli *cli, struct server *server, struct features *features, bool held_back)
 {
     struct update_features_request_feature_updates updates[FEATURES_MAX];
     struct update_features_request request;
-    struct reply reply;
-    int code = EXIT_FAILED;
+    struct reply reply = {.done = false};
+    const struct update_features_response *body = NULL;
+    int code = EXIT_DONE;
 
     update_features_request_init(&request);
     request.timeout_ms = (int32_t)cli->timeout_ms;
+    request.validate_only = arguments_has(&cli->arguments, "dry-run");
     request.feature_updates = updates;
     request.feature_updates_count = find_updates(features, updates);
-    if (request.feature_updates_count == 0 && !cli->json && !held_back) {
+    if (request.feature_updates_count > 0) {
+        body = server_call_or_complain(server, "upgrade", API_UPDATE_FEATURES, &request, &reply);
+        if (body == NULL || !server_check(server, "upgrade", body->error_code, body->error_message)) {
+            body = NULL;
+            code = EXIT_FAILED;
+        } else if (!request.validate_only) {
+            note_raised(cli, features);
+        }
+    } else if (!cli->json && !held_back) {
         cli_note("nothing to upgrade: every feature is at the highest level that all servers support");
         cli_note("a server supports the levels of a new release only after it has been restarted");
     }
-    if (request.feature_updates_count == 0 || arguments_has(&cli->arguments, "dry-run")) {
-        return EXIT_DONE;
-    }
-    const struct update_features_response *body =
-        server_call_or_complain(server, "upgrade", API_UPDATE_FEATURES, &request, &reply);
+    const int64_t upload_bytes = body != NULL ? upgrade_changes_measure(cli, body) : 0;
 
-    if (body != NULL && server_check(server, "upgrade", body->error_code, body->error_message)) {
-        code = EXIT_DONE;
-        for (int i = 0; i < features->count; i++) {
-            if (features->list[i].level < features->list[i].level_max && !cli->json) {
-                cli_note("raised %.*s from %d to %d", STRING_ARGS(features->list[i].name), features->list[i].level,
-                         features->list[i].level_max);
-            }
-            features->list[i].level = features->list[i].level_max;
-        }
+    print_features(cli, features);
+    upgrade_changes_print(cli, body, upload_bytes, !request.validate_only);
+    if (cli->json) {
+        cli_json_end(cli);
     }
     reply_deinit(&reply);
-    return code;
+    return upload_bytes < 0 && request.validate_only ? EXIT_FAILED : code;
 }
 
 /* Prints the verdict, and returns the exit code. */
@@ -394,7 +412,6 @@ int upgrade_command(struct cli *cli)
         const bool held_back = name_earlier_releases(&features);
 
         code = raise_levels(cli, server, &features, held_back);
-        print_features(cli, &features);
         if (held_back && code == EXIT_DONE && !arguments_has(&cli->arguments, "dry-run")) {
             cli_error("the upgrade is incomplete: servers of an earlier release hold levels back");
             code = EXIT_FAILED;
