@@ -17,7 +17,6 @@
 /* From a member's port to that of its HTTP listener: 9644 for 9092. */
 #define HTTP_PORT_ABOVE (9644 - 9092)
 /* Of a topic, if there are so many nodes. */
-#define DEV_COPIES 3
 /* The voters and observers that a quorum can have. */
 #define CONTROLLERS_MAX 10
 
@@ -237,18 +236,6 @@ static void append_default(struct string extra, const char *key, int value, stru
     }
 }
 
-/* With three copies nobody notices that a node is lost. */
-static void append_replication(const struct dev_cluster *cluster, struct string extra, struct buffer *out)
-{
-    int nodes = 0;
-
-    for (size_t i = 0; i < cluster->member_count; i++) {
-        nodes += cluster->members[i].role == DEV_NODE ? 1 : 0;
-    }
-    append_default(extra, "default.replication.factor", nodes < DEV_COPIES ? nodes : DEV_COPIES, out);
-    append_default(extra, "min.insync.replicas", nodes < DEV_COPIES ? 1 : DEV_COPIES - 1, out);
-}
-
 /* The pattern of the members' ports, elsewhere; a member without one is not worse off. */
 static int http_port(const struct dev_member *member)
 {
@@ -278,7 +265,6 @@ void dev_member_properties(const struct dev_cluster *cluster, const struct dev_m
     if (!controller && properties_find(extra, "mirror.links.dir").data == NULL) {
         buffer_append_format(out, "mirror.links.dir=%s/links\n", cluster->directory);
     }
-    append_replication(cluster, extra, out);
     append_default(extra, "http.port", http_port(member), out);
     if (cluster->secure) {
         dev_secure_access_lines(extra, out);

@@ -25,7 +25,6 @@ static const struct dev_default tiered_defaults[] = {
     {DEV_NODE, "remote.local.keep.ms", "5000"},
     {DEV_NODE, "remote.delete.delay.ms", "30000"},
     {DEV_NODE, "remote.backup.interval.ms", "2000"},
-    {DEV_NODE, "remote.backup.topic.interval.ms", "2000"},
     {DEV_CONTROLLER, "remote.backup.interval.ms", "2000"},
 };
 

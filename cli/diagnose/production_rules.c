@@ -3,12 +3,13 @@
 
 #include "common/acl/acl.h"
 #include "common/base/integers.h"
+#include "common/metadata/min_isr.h"
 #include "common/tier/copies.h"
 
 #include <fnmatch.h>
 
-#define REPLICAS_MIN 3
-#define IN_SYNC_MIN 2
+#define REPLICAS_MIN SAFE_REPLICAS
+#define IN_SYNC_MIN (SAFE_REPLICAS - 1)
 #define SUBJECTS_SHOWN 8
 #define CERTIFICATE_MIN_MS (CERTIFICATE_DAYS_MIN * INT64_C(86400000))
 /* Prometheus itself takes an older sample as stale. */
@@ -79,9 +80,10 @@ static const struct rule {
                               "run each controller on its own machine, in its own rack"},
     [FEW_NODES] = {"replicas", "fewer than 3 are registered", "start more nodes"},
     [DEFAULT_FACTOR] = {"replicas", "new topics get fewer than 3 replicas",
-                        "set default.replication.factor=3 in every server's file"},
+                        "run 3 nodes, remove default.replication.factor from the servers' files, and finish any "
+                        "upgrade: millrace upgrade"},
     [DEFAULT_FACTOR_HIGH] = {"replicas", "new topics need more replicas than there are nodes",
-                             "start more nodes, or set default.replication.factor=3 in every server's file"},
+                             "start more nodes, or remove default.replication.factor from the servers' files"},
     [INTERNAL_FACTOR] = {"replicas", "internal topics get fewer than 3 replicas",
                          "remove offsets.topic.replication.factor, transaction.state.log.replication.factor and "
                          "share.coordinator.state.topic.replication.factor from the file"},
@@ -90,10 +92,11 @@ static const struct rule {
     [TOPIC_OUT_OF_SYNC] = {"in_sync", "replicas are out of sync",
                            "start the nodes that are down, and wait for them and for moves: millrace status --wait"},
     [DEFAULT_MIN_ISR] = {"min_isr", "min.insync.replicas of new topics is 1, or not below their replication factor",
-                         "set min.insync.replicas=2 in every server's file and in any dynamic setting"},
+                         "remove min.insync.replicas from the servers' files and from the dynamic settings, and finish "
+                         "any upgrade: millrace upgrade"},
     [INTERNAL_MIN_ISR] = {"min_isr", "min.insync.replicas of internal topics is 1, or not below their factor",
-                          "remove transaction.state.log.min.isr and share.coordinator.state.topic.min.isr from the "
-                          "file, and set min.insync.replicas=2"},
+                          "remove transaction.state.log.min.isr, share.coordinator.state.topic.min.isr and "
+                          "min.insync.replicas from the file"},
     [TOPIC_MIN_ISR_LOW] = {"min_isr", "min.insync.replicas is 1, so an acknowledged record can be on one disk only",
                            "millrace config set topic TOPIC min.insync.replicas=2"},
     [TOPIC_MIN_ISR_HIGH] = {"min_isr", "min.insync.replicas requires all replicas, so the loss of a node stops writes",
@@ -138,12 +141,13 @@ static const struct rule {
     [METADATA_BACKUP] = {"backup", "no recent backup of the metadata is confirmed", backup_advice},
     [OFFSETS_BACKUP] = {"backup", "no recent backup is confirmed for some group offsets or queues", backup_advice},
     [TOPIC_UNCOVERED] = {"topic_backup", "new records are not backed up",
-                         "millrace config set cluster log.remote.backup.enable=true; for a tiered topic, unset "
-                         "remote.log.copy.disable and remote.copy.lag.ms"},
+                         "give the servers a store, and remove remote.backup.enable and log.remote.backup.enable; for "
+                         "a tiered topic, unset remote.log.copy.disable and remote.copy.lag.ms"},
     [TOPIC_COPIES] = {"topic_backup", "no recent copy is confirmed for some partitions with remote.backup.enable",
                       backup_advice},
     [BRIEF_BACKUPS] = {"topic_backup", "earlier backups stay for less than a day, so a mistake may be noticed too late",
-                       "millrace config set cluster remote.backup.retention.ms=1d, and unset it on these topics"},
+                       "remove remote.backup.retention.ms from these topics, the cluster and the nodes' files, and "
+                       "finish any upgrade: millrace upgrade"},
     [NO_HTTP] = {"metrics", "there is no HTTP listener", "set http.port to a free port"},
     [HTTP_LOOPBACK] = {"metrics", "metrics are served on loopback only",
                        "set http.host=0.0.0.0, http.ssl.enable=true and http.authentication=basic"},

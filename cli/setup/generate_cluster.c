@@ -23,7 +23,7 @@ const struct option generate_cluster_options[] = {
     {"restore", 0, NULL, "prepare a restore from the store, with a new cluster id: on the named hosts, or else on all"},
     {"registry", 0, NULL, "turn on the schema registry, at port 8081 of every node"},
     {"alertmanager", 0, "HOST:PORT,...", "let Prometheus send its alerts there"},
-    {"no-auto-create", 0, NULL, "do not create a topic just because a client uses its name"},
+    {"no-auto-create", 0, NULL, "turn off automatic topic creation, as it is in a new cluster"},
     {"audit-log", 0, NULL, "turn on the audit log of every server, in /var/log/millrace"},
     NO_OPTION,
 };
@@ -130,8 +130,8 @@ static bool check_added_hosts(struct setup *setup)
         }
     }
     if (setup->host_count >= SETUP_CONTROLLERS && voters != NULL && strchr(voters, ',') == NULL) {
-        cli_note("warning: the cluster keeps its single controller, and its default.replication.factor and "
-                 "min.insync.replicas; for what to change: millrace doctor --production");
+        cli_note("warning: the cluster keeps its single controller; for what to change: "
+                 "millrace doctor --production");
     }
     return true;
 }

@@ -1,6 +1,9 @@
 /* The hosts that the folder has, and those that the command line adds, replaces or removes: see setup.h. */
 #include "cli/setup/setup.h"
 
+#include "common/base/integers.h"
+#include "common/metadata/min_isr.h"
+
 #include <ctype.h>
 #include <dirent.h>
 #include <stdlib.h>
@@ -223,13 +226,15 @@ static bool replace_subject(struct setup *setup)
 static bool remove_subject(struct setup *setup)
 {
     const char *node = setup->subject->before[SETUP_NODE];
-    const int32_t replicas = setup_number(setup, node, "default.replication.factor", 1);
+    const int32_t replicas = setup_number(setup, node, "default.replication.factor",
+                                          (int32_t)uint64_min(setup_count(setup, SETUP_NODE), SAFE_REPLICAS));
 
     remove_host(setup->subject);
     const size_t remaining = setup_count(setup, SETUP_NODE);
 
     if (node != NULL && (remaining == 0 || remaining < (size_t)replicas)) {
-        cli_error("without %s, too few nodes remain for default.replication.factor=%d", setup->subject->name, replicas);
+        cli_error("without %s, too few nodes remain for topics with %d replica%s", setup->subject->name, replicas,
+                  replicas == 1 ? "" : "s");
         cli_hint("replace it instead: millrace generate cluster NEW-HOST --replace %s", setup->subject->name);
         return false;
     }

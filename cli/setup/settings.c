@@ -9,7 +9,6 @@
 #include "common/runtime/runtime.h"
 
 #define CREDENTIALS_FILE "s3.credentials"
-#define COPY_RETENTION "remote.backup.retention.ms"
 
 const char *setup_property(struct setup *setup, const char *text, const char *key)
 {
@@ -105,7 +104,6 @@ static void create_settings(struct setup *setup, struct string password)
     struct setup_host *controllers[SETUP_CONTROLLERS];
     /* Two controllers would survive no more failures than one. */
     const size_t count = setup->host_count >= SETUP_CONTROLLERS ? SETUP_CONTROLLERS : 1;
-    const size_t replicas = setup->host_count < 3 ? setup->host_count : 3;
     const char *voters = "";
     size_t racks = 0;
 
@@ -123,14 +121,13 @@ static void create_settings(struct setup *setup, struct string password)
     const char *shared = SETUP_TEXT(
         setup,
         "cluster.name=%s\ncluster.id=%s\ncontroller.quorum.voters=%s\n"
-        "default.replication.factor=%zu\nmin.insync.replicas=%d\n"
         "listener.security.protocol.map=CONTROLLER:SASL_SSL,CLIENTS:SASL_SSL\n"
         "ssl.keystore.location=/etc/millrace/server.pem\nssl.truststore.location=/etc/millrace/authority.pem\n"
         "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"member\" "
         "password=\"%.*s\";\n"
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin\n"
         "http.host=0.0.0.0\nhttp.ssl.enable=true\nhttp.authentication=basic\n",
-        setup->new_name, new_cluster_id(setup), voters, replicas, replicas == 3 ? 2 : 1, STRING_ARGS(password));
+        setup->new_name, new_cluster_id(setup), voters, STRING_ARGS(password));
 
     for (size_t i = 0; i < count; i++) {
         controllers[i]->properties[SETUP_CONTROLLER] =
@@ -244,7 +241,7 @@ static void add_node_options(struct setup *setup, const char **text)
 {
     const struct arguments *arguments = &setup->cli->arguments;
 
-    if (arguments_has(arguments, "no-auto-create") &&
+    if ((arguments_has(arguments, "no-auto-create") || setup->old_count == 0) &&
         !string_is(string_of(setup_property(setup, *text, "auto.create.topics.enable")), "false")) {
         setup_set_property(setup, text, "auto.create.topics.enable", "false");
     }
@@ -280,14 +277,6 @@ static bool check_store_options(const struct arguments *arguments)
     return false;
 }
 
-/* A file without cluster.name is from 0.6.0. Its server may still run that release, which refuses the key. */
-static void keep_earlier_copies(struct setup *setup, const char **text)
-{
-    if (setup_property(setup, *text, "cluster.name") != NULL && setup_property(setup, *text, COPY_RETENTION) == NULL) {
-        setup_set_property(setup, text, COPY_RETENTION, "86400000");
-    }
-}
-
 /* Adds the settings that the file lacks. A different store would strand the uploaded records, so none is replaced. */
 static bool add_store(struct setup *setup, const char *file, const char **text)
 {
@@ -300,10 +289,6 @@ static bool add_store(struct setup *setup, const char *file, const char **text)
          arguments_has(arguments, "store-credentials") ? "/etc/millrace/" CREDENTIALS_FILE : NULL},
     };
 
-    if (settings[0][1] != NULL && setup_property(setup, *text, settings[0][0]) == NULL) {
-        setup_set_property(setup, text, "log.remote.backup.enable", "true");
-        keep_earlier_copies(setup, text);
-    }
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
         const char *present = setup_property(setup, *text, settings[i][0]);
 
@@ -403,11 +388,6 @@ bool setup_plan_settings(struct setup *setup)
         for (enum setup_role role = 0; done && role < SETUP_ROLES; role++) {
             done = host->properties[role] == NULL || plan_server(setup, host, role, cluster_id);
         }
-    }
-    if (done && arguments_has(&setup->cli->arguments, "store") && model->properties[SETUP_NODE] != NULL &&
-        setup_property(setup, model->properties[SETUP_NODE], COPY_RETENTION) == NULL) {
-        cli_note("to keep earlier copies for a day, once no server runs 0.6.0: millrace config set cluster "
-                 COPY_RETENTION "=1d");
     }
     return done;
 }

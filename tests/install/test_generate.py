@@ -96,7 +96,7 @@ class Generate(unittest.TestCase):
         added = {f"hosts/d.example/{name}" for name in ("node.properties", "server.pem", "authority.pem")}
         self.assertEqual(self.generate("d.example:r1"), added | {"prometheus/prometheus.yml"})
         self.assertEqual((self.hosts / "d.example/node.properties").read_text().splitlines()[-6:],
-                         ["log.dirs=/var/lib/millrace/node", "num.partitions=9", "listeners=CLIENTS://:9092",
+                         ["auto.create.topics.enable=false", "num.partitions=9", "listeners=CLIENTS://:9092",
                           "advertised.listeners=CLIENTS://d.example:9092", "node.id=4", "broker.rack=r1"])
         (self.home / "cluster/prometheus/prometheus.yml").write_text("edited")
         self.assertNotIn("prometheus/prometheus.yml", self.generate("e.example:r1"))
@@ -111,9 +111,6 @@ class Generate(unittest.TestCase):
         # The servers of this folder may run 0.6.0, which refuses the key.
         self.generate("d.example:r1 --dir cluster --name other")
         self.assertEqual([name for name, text in self.files().items() if "cluster.name" in text], [])
-        self.generate("--store s3://bucket")
-        self.assertEqual(self.values("remote.backup.retention.ms", "hosts"), {})
-        self.assertIn("config set cluster remote.backup.retention.ms=1d", self.printed.stderr)
 
     def test_added_nodes_join_an_older_or_edited_scrape_config(self) -> None:
         self.generate("a:1")
@@ -142,9 +139,10 @@ class Generate(unittest.TestCase):
         for name in ("keys", "others"):
             (self.home / name).write_text(f"[default]\naws_access_key_id={name}\naws_secret_access_key=x\n")
         self.assertEqual(len(self.generate("--store s3://one --store-region r --store-credentials keys")), 9)
-        self.assertIn("log.remote.backup.enable=true", (self.hosts / "b.example/controller.properties").read_text())
         self.assertIn("hosts/d.example/s3.credentials", self.generate("d.example:r1"))
-        self.assertEqual(list(self.values("remote.backup.retention.ms", "hosts").values()), ["86400000"] * 7)
+        for key in ("default.replication.factor", "min.insync.replicas", "log.remote.backup.enable",
+                    "remote.backup.retention.ms"):
+            self.assertEqual(self.values(key, "hosts"), {})
         self.generate("--store s3://two", "already has remote.storage.url")
         self.generate("--store s3://one --store-credentials others", "has other credentials")
 

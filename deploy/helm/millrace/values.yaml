@@ -29,10 +29,7 @@ separateMachines: false
 
 # Settings of all servers (docs/settings.md). They are visible in the pods' arguments: pass secrets in extraEnv.
 # cluster.name is RELEASE.NAMESPACE unless it is set here.
-config:
-  # The chart lowers it to the number of nodes.
-  default.replication.factor: 3
-  min.insync.replicas: 2
+config: {}
 
 # More variables for all servers, such as a KAFKA_* setting with a secretKeyRef.
 extraEnv: []

@@ -10,10 +10,6 @@ replicas, firstId and perhaps zone) and revision (a digest of its pods' template
 {{- $registry := and $node ($values.schemaRegistry | default dict).enabled }}
 {{- $protocol := include "millrace.protocol" $root }}
 {{- $config := mergeOverwrite (deepCopy $values.config) .role.config (include "millrace.storeConfig" $root | fromYaml) }}
-{{- $nodeCount := include "millrace.nodeIds" $root | splitList " " | len }}
-{{- if gt (int (get $config "default.replication.factor")) $nodeCount }}
-{{- $_ := set $config "default.replication.factor" $nodeCount }}
-{{- end }}
 {{- $scheme := ternary "HTTPS" "HTTP" (eq (toString (index $config "http.ssl.enable")) "true") }}
 {{- $restoring := include "millrace.restoring" $root }}
 {{- $labels := include "millrace.selector" $root | fromYaml }}

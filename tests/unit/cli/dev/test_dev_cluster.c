@@ -152,30 +152,16 @@ static void a_members_properties_name_role_address_and_data(void **state)
     assert_string_equal(path, "/d/controller-101.log");
 }
 
-static void topics_have_copies_on_three_nodes(void **state)
+static void replication_is_left_to_the_servers(void **state)
 {
     struct fixture *fixture = *state;
 
     assert_int_equal(plan(fixture, 1, 4, 9092), STATUS_OK);
-    dev_member_properties(&fixture->cluster, &fixture->cluster.members[1], STRING("min.insync.replicas=1\n"),
-                          &fixture->out);
+    dev_member_properties(&fixture->cluster, &fixture->cluster.members[1], STRING_NULL, &fixture->out);
     const struct string text = {(const char *)fixture->out.data, fixture->out.size};
 
-    assert_string(properties_find(text, "default.replication.factor"), "3");
-    assert_string(properties_find(text, "min.insync.replicas"), "1"); /* once: twice would be refused */
-    buffer_clear(&fixture->out);
-    dev_member_properties(&fixture->cluster, &fixture->cluster.members[0], STRING_NULL, &fixture->out);
-    const struct string controller = {(const char *)fixture->out.data, fixture->out.size};
-
-    assert_string(properties_find(controller, "default.replication.factor"), "3");
-    assert_string(properties_find(controller, "min.insync.replicas"), "2");
-    buffer_clear(&fixture->out);
-    assert_int_equal(plan(fixture, 1, 2, 9092), STATUS_OK);
-    dev_member_properties(&fixture->cluster, &fixture->cluster.members[0], STRING_NULL, &fixture->out);
-    const struct string two = {(const char *)fixture->out.data, fixture->out.size};
-
-    assert_string(properties_find(two, "default.replication.factor"), "2");
-    assert_string(properties_find(two, "min.insync.replicas"), "1");
+    assert_null(properties_find(text, "default.replication.factor").data);
+    assert_null(properties_find(text, "min.insync.replicas").data);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -189,7 +175,7 @@ int test_dev_cluster(void)
         TEST(the_state_file_comes_back),
         TEST(a_damaged_state_file_is_refused),
         TEST(a_members_properties_name_role_address_and_data),
-        TEST(topics_have_copies_on_three_nodes),
+        TEST(replication_is_left_to_the_servers),
     };
 
     return cmocka_run_group_tests_name("dev_cluster", tests, NULL, NULL);
