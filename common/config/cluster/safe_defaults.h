@@ -1,4 +1,4 @@
-/* The defaults that depend on the cluster: on its nodes, on its store, and on FEATURE_DEFAULTS (decision 106). */
+/* The defaults that depend on the cluster: on its nodes, on its store, and on FEATURE_DEFAULTS (decision 107). */
 #ifndef CONFIG_SAFE_DEFAULTS_H
 #define CONFIG_SAFE_DEFAULTS_H
 

@@ -169,7 +169,7 @@ static const struct topic_config_definition definitions[] = {
      SYNONYM("log.preallocate")},
     {CONFIG_BOOLEAN("remote.backup.enable", DYNAMIC | CONFIG_FLAG_OWN, "false",
                     "Copy this topic, which is not tiered, to the store periodically, so that a restore from the "
-                    "store brings its records back. The default is log.remote.backup.enable."),
+                    "store brings its records back. If there is a store, the default is log.remote.backup.enable."),
      {{0}}},
     {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "86400000", 0, INT64_MAX,
                   "Time for which a backup can still be restored after a newer one has replaced it. It is at least "

@@ -179,6 +179,32 @@ static int32_t replicas_of(const struct topic_config_sources *sources)
                : sources->replicas;
 }
 
+static void collect_default(struct collector *collector, const struct topic_config_sources *sources)
+{
+    const struct topic_config_definition *definition = collector->definition;
+    const char *key = definition->definition.name;
+    const struct image *image = sources->image;
+
+    /* Not a synonym: restores and deletions depend on this default, so only the value in the metadata counts. Tools
+     * such as MirrorMaker copy a dynamic value to other clusters, so it is shown as one only if somebody has set it. */
+    if (strcmp(key, "remote.backup.enable") == 0 && reported_value(image, -1, REPORTED_BACKUP).data != NULL &&
+        !topic_name_internal(sources->topic) &&
+        !string_is(topic_value(sources, STRING("remote.storage.enable")), "true")) {
+        const bool dynamic = image_config(image, CONFIG_BROKER, STRING(""), STRING(REPORTED_BACKUP)).data != NULL;
+
+        collect(collector, REPORTED_BACKUP, 1, STRING("true"),
+                dynamic ? TOPIC_CONFIG_FROM_BROKER_DEFAULT : TOPIC_CONFIG_FROM_DEFAULT);
+        if (!dynamic) {
+            return;
+        }
+    }
+    const int32_t replicas = strcmp(key, REPORTED_MIN_ISR) == 0 ? replicas_of(sources) : 0;
+
+    collect(collector, definition->synonyms[0].key != NULL ? definition->synonyms[0].key : key, 1,
+            cluster_default(image, sources->config, key, replicas, string_of(definition->definition.standard)),
+            TOPIC_CONFIG_FROM_DEFAULT);
+}
+
 /* The config that is set on the topic and rules out compaction, or NULL. Compaction would remove a record before it is
  * due, or a dead letter because a later one has the same key, and cannot change what is uploaded. None of these configs
  * has a default outside the topic. */
@@ -218,7 +244,6 @@ size_t topic_config_values(const struct topic_config_sources *sources, const str
 {
     struct collector collector = {.definition = definition, .arena = arena, .values = values};
     const char *key = definition->definition.name;
-    const struct topic_config_synonym *synonyms = definition->synonyms;
 
     collect(&collector, key, 1, topic_value(sources, string_of(key)), TOPIC_CONFIG_FROM_TOPIC);
     if (sources->broker_id >= 0) {
@@ -229,17 +254,7 @@ size_t topic_config_values(const struct topic_config_sources *sources, const str
     }
     collect_dynamic(&collector, sources, STRING(""), TOPIC_CONFIG_FROM_BROKER_DEFAULT);
     collect_file(&collector, sources);
-    /* Not a synonym: restores and deletions depend on this default, so only the value in the metadata counts. */
-    if (strcmp(key, "remote.backup.enable") == 0 && !topic_name_internal(sources->topic) &&
-        !string_is(topic_value(sources, STRING("remote.storage.enable")), "true")) {
-        collect(&collector, REPORTED_BACKUP, 1, reported_value(sources->image, -1, REPORTED_BACKUP),
-                TOPIC_CONFIG_FROM_BROKER_DEFAULT);
-    }
-    const int32_t replicas = strcmp(key, REPORTED_MIN_ISR) == 0 ? replicas_of(sources) : 0;
-
-    collect(&collector, synonyms[0].key != NULL ? synonyms[0].key : key, 1,
-            cluster_default(sources->image, sources->config, key, replicas, string_of(definition->definition.standard)),
-            TOPIC_CONFIG_FROM_DEFAULT);
+    collect_default(&collector, sources);
     ASSERT(collector.count > 0);
     if (strcmp(key, "cleanup.policy") == 0) {
         values[0].text = topic_config_policy(sources, values[0].text);

@@ -1,4 +1,4 @@
-/* Adds replicas to topics that got fewer than the default because the cluster had too few nodes (decision 106).
+/* Adds replicas to topics that got fewer than the default because the cluster had too few nodes (decision 107).
  *
  * Such a topic has a mark: a ConfigRecord of type BROKER, on the resource "growth/N/TOPIC_ID" that no request can name.
  * Every partition of the topic has at least N replicas. The marks sort by N, so a cluster that stays small does not

@@ -7,7 +7,7 @@ metadata:
 spec:
   partitions: 6
   replicas: 3
-  config: {retention.ms: 604800000, remote.backup.enable: true}
+  config: {retention.ms: 604800000}
 ---
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaUser

@@ -204,7 +204,7 @@ static void make_page(struct buffer *page)
         "This page lists every configuration key of servers, topics and groups. It is generated from the tables that\n"
         "the programs use (`test_settings_page --write`). For the precedence of files, environment variables and\n"
         "flags, see [Configuration](configuration.md). Defaults are Kafka's, apart from\n"
-        "[these differences](configuration.md#defaults-that-differ-from-kafkas).\n\n"
+        "[these differences](kafka-users.md#defaults-that-differ-from-kafkas).\n\n"
         "- ◆ marks a key that is specific to Millrace; all others are Kafka's.\n"
         "- ⟳ marks a dynamic key: `millrace config set` or any Kafka admin client can change it at run time.\n"
         "- ◇ marks a key that can be set per listener, as `listener.name.NAME.KEY` with the name in lower case.\n"
