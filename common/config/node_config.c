@@ -74,9 +74,6 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("broker.silence.timeout.ms", MS, OWN, "1000", 0, 60000,
                  "Time after which this node considers another one silent if it answers no probe. A silent node leaves "
                  "the in-sync replicas early, and is fenced early if all nodes agree. 0 turns both off."),
-    CONFIG_BOOLEAN("broker.silence.reconnect.enable", CONFIG_FLAG_OWN, "true",
-                   "When another node is fenced as silent, this node makes its clients reconnect, so that they "
-                   "ask for the new leaders."),
     CONFIG_WORD("replica.selector.class", NONE, NULL, selectors,
                 "If set, a consumer with client.rack can fetch from a replica in its own rack."),
     CONFIG_INT64("replica.lag.time.max.ms", MS, NONE, "30000", 1, INT64_MAX / 1000000,

@@ -9,7 +9,6 @@ millrace_library(rpc
         server/auth/access.c server/auth/authorizer.c server/auth/certificate.c server/auth/login_session.c
         server/auth/on_behalf.c server/auth/reauthorize.c server/auth/server_authenticator.c server/connection.c
         server/connection_usage.c server/envelope.c server/error_response.c server/image_request.c server/muted_input.c
-        server/reconnection.c
         server/offload.c server/order.c server/quota/connection_limiter.c server/quota/crowding.c
         server/quota/lock_grace.c server/quota/quota_ledger.c server/quota/quota_limit.c server/quota/throttling.c
         server/receive_block.c server/request.c server/request_counters.c server/server.c server/migration.c

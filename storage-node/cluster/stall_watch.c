@@ -46,9 +46,8 @@ struct stall_watch {
     const struct directory_watch *disks;
     atomic_bool blocked; /* written by the watch's loop */
     struct stall_target handed; /* travels with the first beat: the first watched loop has it while that is pending */
-    _Atomic uint64_t ticked_ns;  /* this and the next two are written by the watch's loop; 0: never */
+    _Atomic uint64_t ticked_ns;  /* this and the next are written by the watch's loop; 0: never */
     _Atomic uint64_t resumed_ns; /* the first tick after the last pause */
-    _Atomic uint64_t pause_ns;   /* how long that was */
     /* The target of stall_watch_report_hang. Either loop skips its access while the other has the lock, because both
      * repeat it. */
     atomic_bool fallback_locked;
@@ -166,14 +165,14 @@ static uint64_t stall_pause_ns(const struct stall_watch *watch, uint64_t now_ns)
 }
 
 /* Another loop may run before the watch's first tick after a pause. That tick writes `resumed_ns` first. */
-uint64_t stall_watch_recent_pause_ns(const struct stall_watch *watch, uint64_t now_ns)
+bool stall_watch_paused_lately(const struct stall_watch *watch, uint64_t now_ns)
 {
-    const uint64_t pause_ns = stall_pause_ns(watch, now_ns);
-
-    if (pause_ns > 0) {
-        return pause_ns;
+    if (stall_pause_ns(watch, now_ns) > 0) {
+        return true;
     }
-    return now_ns < atomic_load(&watch->resumed_ns) + PAUSE_CATCH_UP_NS ? atomic_load(&watch->pause_ns) : 0;
+    const uint64_t resumed_ns = atomic_load(&watch->resumed_ns);
+
+    return resumed_ns != 0 && now_ns < resumed_ns + PAUSE_CATCH_UP_NS;
 }
 
 bool stall_watch_is_blocked(const struct stall_watch *watch)
@@ -203,7 +202,6 @@ static void stall_tick(void *context)
     bool lasting = false;
 
     if (pause_ns > 0) {
-        atomic_store(&watch->pause_ns, pause_ns);
         atomic_store(&watch->resumed_ns, now_ns);
         trace_warn("process_stood_still", T_UINT("ms", (pause_ns / NS_PER_MS) - STALL_TICK_MS));
     }

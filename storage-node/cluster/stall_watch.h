@@ -33,9 +33,9 @@ void stall_watch_set_controller(struct stall_watch *watch, const struct controll
 void stall_watch_set_fallback(struct stall_watch *watch, const struct controller_link_listener *controller,
                               int64_t broker_epoch);
 void stall_watch_report_hang(struct stall_watch *watch);
-/* On any loop: the length of a pause of the whole process that has just ended, if the node may have been fenced
- * meanwhile and may not know yet; else 0. */
-uint64_t stall_watch_recent_pause_ns(const struct stall_watch *watch, uint64_t now_ns);
+/* On any loop: whether the whole process has just been paused for so long that the node may have been fenced, and may
+ * not know yet. */
+bool stall_watch_paused_lately(const struct stall_watch *watch, uint64_t now_ns);
 /* On any loop: whether a hung disk blocks a loop, so that the node must not accept connections. */
 bool stall_watch_is_blocked(const struct stall_watch *watch);
 /* Calls `done` once the watch has closed its connection, never inside this call. Set no controller afterwards. */

@@ -1,7 +1,7 @@
 /* What the node does when it hears the controller, or when the controller or another node may be silent. */
 #include "common/base/memory.h"
 #include "common/rpc/client/channel.h"
-#include "common/rpc/server/reconnection.h"
+#include "common/rpc/server/server.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_watch.h"
@@ -9,9 +9,6 @@
 #include "storage-node/node/node_private.h"
 #include "storage-node/peer/peer_probe.h"
 #include "wire/broker_heartbeat.h"
-
-#define RECONNECTION_TURNS 3
-#define RECONNECTION_TURN_NS NS_PER_SECOND
 
 /* The nodes that the controller knows to be running. */
 struct stalled_nodes {
@@ -42,24 +39,9 @@ static void stalled_nodes_free(struct broadcast *broadcast)
     broadcast_destroy(broadcast);
 }
 
-/* The nodes take turns, so that a client always has another connection than the silent one on which to ask. */
-static uint64_t reconnection_delay_ns(const struct shard *shard)
+static void shard_prompt_consumers(struct shard *shard, struct broadcast *broadcast)
 {
-    uint64_t rank = 0;
-
-    for (size_t i = 0; i < image_broker_count(shard->image); i++) {
-        const struct broker_image *broker = image_broker_at(shard->image, i);
-
-        rank += !broker->fenced && broker->id < shard->node_id;
-    }
-    return rank % RECONNECTION_TURNS * RECONNECTION_TURN_NS;
-}
-
-static void shard_reconnect_clients(struct shard *shard, struct broadcast *broadcast)
-{
-    if (shard->image != NULL) {
-        rpc_server_reconnect_clients(shard->server, reconnection_delay_ns(shard));
-    }
+    rpc_server_mark_metadata_stale(shard->server);
     broadcast_done(shard, broadcast);
 }
 
@@ -67,10 +49,10 @@ static void shard_reconnect_clients(struct shard *shard, struct broadcast *broad
 static void node_hear_of_silence(struct node *node, int64_t offset)
 {
     if (offset > node->silence_offset && node->image != NULL && image_offset(node->image) >= offset &&
-        !node->stop_round_started && config_boolean(node->service.config, "broker.silence.reconnect.enable")) {
+        !node->stop_round_started) {
         node->silence_offset = offset;
-        trace_info("clients_reconnect", T_INT("metadata_offset", offset));
-        shard_broadcast(&node->service, shard_reconnect_clients, broadcast_destroy, NULL);
+        trace_info("consumers_prompted", T_INT("metadata_offset", offset));
+        shard_broadcast(&node->service, shard_prompt_consumers, broadcast_destroy, NULL);
     }
 }
 
@@ -128,9 +110,9 @@ void node_report_disks(void *context, struct arena *arena, struct broker_heartbe
     request->blocked = node_is_blocked(node);
 }
 
-static uint64_t node_recent_pause_ns(const struct service *service, uint64_t now_ns)
+static bool node_paused_lately(const struct service *service, uint64_t now_ns)
 {
-    return stall_watch_recent_pause_ns(CONTAINER_OF(service, struct node, service)->stall_watch, now_ns);
+    return stall_watch_paused_lately(CONTAINER_OF(service, struct node, service)->stall_watch, now_ns);
 }
 
 void node_create_watch(struct node *node)
@@ -141,6 +123,6 @@ void node_create_watch(struct node *node)
         node_watch_directories(node);
         node->stall_watch =
             stall_watch_create(options->watch_env, options->envs, options->env_count, node->id, node->directory_watch);
-        node->service.recent_pause_ns = node_recent_pause_ns;
+        node->service.paused_lately = node_paused_lately;
     }
 }

@@ -80,7 +80,7 @@ struct node {
     struct env_timer checkpoint_timer;
     bool checkpointing;
     _Atomic bool set_aside_listed; /* `strays` includes all that were set aside; any shard clears it */
-    int64_t silence_offset;        /* of the last heartbeat response that has made the clients reconnect */
+    int64_t silence_offset;        /* of the last heartbeat response that has prompted the consumers */
     _Atomic bool disks_recorded;   /* the last controller heard keeps the states of log directories up to date */
     bool restore_judged;   /* missed_restore.c: this process has set aside what has missed the restore */
     uint64_t checkpoints;        /* that were begun */
@@ -209,7 +209,7 @@ bool node_probe(void *context, int32_t id);
 void node_heard_controller(void *context, const struct broker_heartbeat_response *response);
 void node_left_controller(void *context);
 void node_report_disks(void *context, struct arena *arena, struct broker_heartbeat_request *request);
-/* Starts both watches and sets service.recent_pause_ns, if there is a loop for them. */
+/* Starts both watches and sets service.paused_lately, if there is a loop for them. */
 void node_create_watch(struct node *node);
 /* See stall_watch_is_blocked. */
 bool node_is_blocked(const struct node *node);

@@ -9,9 +9,9 @@ from cluster import wait_until
 from processes import Cluster
 from suite import HANG_SECONDS, expect
 
-NOT_LEADER_OR_FOLLOWER = 6
+LEADER_NOT_AVAILABLE = 5
 FETCH_SESSION_TOPIC_ID_ERROR = 106
-NOTICE_SECONDS = 4  # longer than the turns of all nodes
+NOTICE_SECONDS = 4  # several heartbeats, by which the nodes learn of a silent one
 BACKLOG = 20
 
 
@@ -35,10 +35,10 @@ def fetch_error(connection):
     return connection.ask('Fetch', 13, replica_id=-1, max_wait_ms=0, session_epoch=-1, topics=[])['error_code']
 
 
-def leads(connection, topic):
-    answer = connection.ask('ListOffsets', 6, replica_id=-1, topics=[
-        {'name': topic, 'partitions': [{'partition_index': 0, 'current_leader_epoch': -1, 'timestamp': -1}]}])
-    return answer['topics'][0]['partitions'][0]['error_code'] == 0
+def partition_error(connection, topic):
+    answer = connection.ask('Fetch', 11, replica_id=-1, max_wait_ms=0, max_bytes=1000, session_epoch=-1, topics=[
+        {'topic': topic, 'partitions': [{'partition': 0, 'current_leader_epoch': -1, 'fetch_offset': 0}]}])
+    return answer['responses'][0]['partitions'][0]['error_code']
 
 
 def send_record(connection, topic, acks):
@@ -64,30 +64,30 @@ def killed_node(cluster):
 
 
 def silent_node(cluster):
-    node, switched_off, silent = cluster.nodes
+    node, _, silent = cluster.nodes
     with contextlib.ExitStack() as stack:
-        named, administrator, reckless, member = (connect(stack, node, 'librdkafka') for _ in range(4))
-        member.ask('Heartbeat', 3, group_id='readers', generation_id=1, member_id='unknown')
         java = connect(stack, node, 'apache-kafka-java')
-        administrator.ask('CreateTopics', 7, timeout_ms=HANG_SECONDS * 1000, topics=[
+        reader, bystander, producer = (connect(stack, node, 'librdkafka') for _ in range(3))
+        others = [connect(stack, node, name) for name in ('sarama', None)]
+        java.ask('CreateTopics', 7, timeout_ms=HANG_SECONDS * 1000, topics=[
             {'name': name, 'num_partitions': -1, 'replication_factor': -1,
              'assignments': [{'partition_index': 0, 'broker_ids': replicas}]}
-            for name, replicas in (('local', [1]), ('moving', [3, 1, 2]))])
-        wait_until('the leader', HANG_SECONDS, lambda: leads(java, 'local'))
-        send_record(reckless, 'local', 0)
-        reckless.waiting.clear()
-        spared = {'Java': java, 'an administrator': administrator, 'acks=0': reckless, 'a group': member,
-                  'unnamed software': connect(stack, node), 'the setting': connect(stack, switched_off, 'librdkafka')}
+            for name, replicas in (('local', [1]), ('shared', [1, 3, 2]), ('moving', [3, 1, 2]))])
+        wait_until('the leaders', HANG_SECONDS,
+                   lambda: partition_error(reader, 'local') == partition_error(reader, 'shared') == 0)
+        send_record(producer, 'local', -1)
+        producer.receive()
         silent.signal(signal.SIGSTOP)
         stack.callback(silent.signal, signal.SIGCONT)
-        wait_until('the disconnection', HANG_SECONDS, lambda: not is_open(named))
-        again = connect(stack, node, 'librdkafka')
-        (topic,) = again.ask('Metadata', topics=[{'name': 'moving'}])['topics']
+        wait_until("Java's error", HANG_SECONDS, lambda: fetch_error(java) == FETCH_SESSION_TOPIC_ID_ERROR)
+        (topic,) = java.ask('Metadata', topics=[{'name': 'moving'}])['topics']
         expect('the leader in the new metadata', 1, topic['partitions'][0]['leader_id'])
         time.sleep(NOTICE_SECONDS)
-        expect('closed connections', [], [name for name, each in spared.items() if not is_open(each)])
-        expect('the new connection is open', True, is_open(again))
-        expect('the errors of two fetches', [FETCH_SESSION_TOPIC_ID_ERROR, 0], [fetch_error(java) for _ in range(2)])
+        expect('the error of a later fetch', 0, fetch_error(java))
+        expect("librdkafka's errors", [LEADER_NOT_AVAILABLE, 0], [partition_error(reader, 'shared') for _ in range(2)])
+        expect('the error of a topic that the silent node lacks', 0, partition_error(bystander, 'local'))
+        expect('the errors of other libraries', [0, 0], [partition_error(each, 'shared') for each in others])
+        expect("the producer's connection is open", True, is_open(producer))
 
 
 def backlog_of_a_pause(cluster):
@@ -102,17 +102,15 @@ def backlog_of_a_pause(cluster):
         for _ in range(BACKLOG):
             send_record(producer, 'moving', -1)
         paused.signal(signal.SIGCONT)
-        errors = []
-        with contextlib.suppress(wire.Closed):
-            while len(errors) < BACKLOG:
-                errors.append(producer.receive()['responses'][0]['partition_responses'][0]['error_code'])
-        expect('the errors in the responses', [NOT_LEADER_OR_FOLLOWER], errors)
+        for _ in range(BACKLOG):
+            producer.receive()
+        expect('the connection is open', True, is_open(producer))
 
 
 def run(suite):
     cluster = Cluster(suite, 'silent', nodes=3, below=suite.memory)
-    cluster.nodes[1].settings['broker.silence.reconnect.enable'] = 'false'
+    cluster.nodes[0].settings['broker.silence.reconnect.enable'] = 'false'  # files of release 0.8.0 may have it
     cluster.start()
     suite.test('a killed node disturbs no client of another', killed_node, cluster)
-    suite.test('a silent node makes those clients reconnect that lose nothing by it', silent_node, cluster)
-    suite.test('a node that was paused drops the writes that have waited for it', backlog_of_a_pause, cluster)
+    suite.test('a silent node makes consumers ask for metadata, and closes no connection', silent_node, cluster)
+    suite.test('a node that was paused answers the writes that have waited for it', backlog_of_a_pause, cluster)

@@ -155,7 +155,7 @@ static bool rpc_connection_is_full(const struct rpc_connection *connection)
     const uint32_t heard = rpc_connection_is_known(connection) ? RPC_KNOWN_HEARD : 0;
 
     return connection->ahead != NULL || connection->in_flight >= server->options.requests_in_flight_max ||
-           connection->throttle.muted_until_ns != 0 || connection->reconnection.muted ||
+           connection->throttle.muted_until_ns != 0 ||
            (connection->in_flight > heard && rpc_connection_holds_too_much(connection)) ||
            (connection->stream != NULL && stream_unsent(connection->stream) >= RPC_UNSENT_MAX);
 }
@@ -377,7 +377,6 @@ static void rpc_request_start(struct rpc_request *request)
     request->arena.limit = SIZE_MAX / 2;
     connection->server->stats.requests_total++;
     rpc_usage_begin(request);
-    rpc_reconnection_note(request);
     if (rpc_server_has_quotas(connection->server)) {
         rpc_throttle_begin(request);
         timed = request->metered && connection->throttle.limits[QUOTA_REQUEST].key != 0;

@@ -9,7 +9,6 @@
 #include "common/rpc/server/muted_input.h"
 #include "common/rpc/server/quota/throttling.h"
 #include "common/rpc/server/receive_block.h"
-#include "common/rpc/server/reconnection.h"
 #include "common/rpc/server/server.h"
 
 /* With others waiting for receive memory, a half frame that keeps some of it must grow within this time, and all in all
@@ -93,10 +92,6 @@ struct rpc_server {
     struct rpc_server_stats stats; /* but for `receive_bytes`, which `blocks` counts */
     uint64_t last_serial;
     struct env_timer idle_timer;
-    struct env_timer reconnection_timer;
-    uint64_t reconnection_ns; /* when the turns of the last rpc_server_reconnect_clients begin; 0: never */
-    uint64_t repetition_ns;   /* when the second turns begin; 0: none are due */
-    size_t reconnections_per_tick;
     struct env_timer stall_timer; /* runs while connections starve */
     struct env_timer retry_timer; /* some starve after others were resumed */
     struct env_timer trim_timer;  /* runs while large receive blocks are kept */
@@ -168,11 +163,11 @@ struct rpc_connection {
     bool parsing;             /* handlers are being called: requests stay in the pipeline until that is over */
     bool blocked;             /* no more is read or parsed before an answer has left */
     bool server_session;      /* `session` is a server's, so the connection may use the reserves of memory */
+    bool stale_metadata;      /* see rpc_server_mark_metadata_stale */
     void *upgraded;           /* not Kafka's protocol: see struct rpc_upgrade */
     void *session;
     void (*session_gone)(void *session);
     struct rpc_usage usage;
-    struct rpc_reconnection reconnection;
     struct rpc_throttle throttle;
     struct rpc_muted_input input;
 };

@@ -72,7 +72,7 @@ static struct string copy_listed(struct arena *arena, struct string text)
 }
 
 /* The role alone does not tell: a super user can be a member, and a listener may presume that everybody is one. */
-bool rpc_usage_is_internal(const struct rpc_connection *connection)
+static bool is_internal(const struct rpc_connection *connection)
 {
     const struct string id = connection->usage.client_id;
     const char *const *listed = connection->server->options.unthrottled_client_ids;
@@ -108,7 +108,7 @@ static struct describe_cluster_response_connections describe(struct rpc_connecti
         .bytes_out = (int64_t)(usage->previous.bytes_out + usage->current.bytes_out),
         .throttled_ms = (int64_t)((connection->throttle.muted_total_ns - muted_ns) / NS_PER_MS),
         .muted_ms = (int32_t)((muted_ns + NS_PER_MS - 1) / NS_PER_MS),
-        .internal = rpc_usage_is_internal(connection),
+        .internal = is_internal(connection),
     };
 }
 

@@ -40,10 +40,6 @@ static inline struct string rpc_client_id_kept(struct string id)
                        : STRING("");
 }
 
-struct rpc_connection;
-
-/* Whether one of the cluster's own servers uses the connection. */
-bool rpc_usage_is_internal(const struct rpc_connection *connection);
 /* A request starts. */
 void rpc_usage_begin(const struct rpc_request *request);
 /* The part of rpc_usage_begin that a request needs to find its quotas. */

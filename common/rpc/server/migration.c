@@ -22,8 +22,8 @@ struct migration {
     size_t principal_size;
     enum caller_role role;
     bool by_credential;
+    bool stale_metadata;
     struct rpc_usage usage; /* without the client id, which the request sets again */
-    struct rpc_reconnection reconnection; /* without its turn, which belongs to the first server */
     size_t frame_size;
     uint8_t frame[];
 };
@@ -40,7 +40,7 @@ static void migration_restore(const struct migration *migration, struct rpc_conn
     connection->role = migration->role;
     connection->by_credential = migration->by_credential;
     connection->usage = migration->usage;
-    connection->reconnection = migration->reconnection;
+    connection->stale_metadata = migration->stale_metadata;
     connection->place = migration->place;
     connection->started = connection->greeted = true;
     rpc_crowding_identify(connection);
@@ -112,9 +112,7 @@ bool rpc_request_migrate(struct rpc_request *request, struct rpc_server *target)
         .role = connection->role,
         .by_credential = connection->by_credential,
         .usage = connection->usage,
-        .reconnection = {.exempt = connection->reconnection.exempt,
-                         .has_metadata = connection->reconnection.has_metadata,
-                         .prompted = connection->reconnection.prompted},
+        .stale_metadata = connection->stale_metadata,
         .frame_size = request->frame_size};
     migration->usage.client_id = STRING_NULL;
     store_i32(migration->frame, (int32_t)(request->frame_size - sizeof(int32_t)));

@@ -500,7 +500,6 @@ struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_op
     }
     list_init(&server->requests_free);
     env_timer_init(&server->idle_timer, rpc_server_check_idle, server);
-    env_timer_init(&server->reconnection_timer, rpc_reconnection_tick, server);
     env_timer_init(&server->crowding_timer, rpc_crowding_check, server);
     env_timer_init(&server->stall_timer, rpc_server_check_stalled, server);
     env_timer_init(&server->retry_timer, rpc_server_retry, server);
@@ -513,6 +512,26 @@ struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_op
     return server;
 }
 
+void rpc_server_mark_metadata_stale(struct rpc_server *server)
+{
+    LIST_EACH(link, &server->connections)
+    {
+        LIST_ENTRY(link, struct rpc_connection, link)->stale_metadata = true;
+    }
+}
+
+bool rpc_request_take_stale_mark(const struct rpc_request *request, struct string *software)
+{
+    struct rpc_connection *connection = request->connection;
+
+    if (!connection->stale_metadata) {
+        return false;
+    }
+    connection->stale_metadata = false;
+    *software = string_of(connection->usage.software_name);
+    return true;
+}
+
 void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), void *context)
 {
     server->stopping = true;
@@ -520,7 +539,6 @@ void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), voi
     server->stopped_context = context;
     env_timer_stop(server->env, &server->crowding_timer);
     env_timer_stop(server->env, &server->idle_timer);
-    env_timer_stop(server->env, &server->reconnection_timer);
     env_timer_stop(server->env, &server->stall_timer);
     env_timer_stop(server->env, &server->retry_timer);
     env_timer_stop(server->env, &server->trim_timer);
@@ -537,7 +555,6 @@ void rpc_server_destroy(struct rpc_server *server)
     ASSERT(list_empty(&server->connections));
     env_timer_stop(server->env, &server->crowding_timer);
     env_timer_stop(server->env, &server->idle_timer);
-    env_timer_stop(server->env, &server->reconnection_timer);
     env_timer_stop(server->env, &server->stall_timer);
     env_timer_stop(server->env, &server->retry_timer);
     env_timer_stop(server->env, &server->trim_timer);

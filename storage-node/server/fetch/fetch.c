@@ -15,10 +15,10 @@
  * announced. */
 #include "common/base/assert.h"
 #include "common/rpc/server/image_request.h"
-#include "common/rpc/server/reconnection.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/fetch/metadata_prompt.h"
 #include "storage-node/server/fetch/subscribed_fetch.h"
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/shard/replica_selector.h"
@@ -195,8 +195,8 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
     }
 }
 
-/* Puts one partition to the loop that owns it. */
-static void fetch_add(struct fetch *fetch, const struct image *image, struct fetch_item *item)
+/* Puts one partition to the loop that owns it. `prompts`: the partition carries its topic's metadata prompt. */
+static void fetch_add(struct fetch *fetch, const struct image *image, struct fetch_item *item, bool prompts)
 {
     item->result = read_result_of(ERROR_NONE);
     if (item->position.bytes_max < 0) {
@@ -206,6 +206,9 @@ static void fetch_add(struct fetch *fetch, const struct image *image, struct fet
         item->position.bytes_max = (int32_t)fetch->bytes_max;
     }
     fetch_resolve(fetch, image, item);
+    if (prompts && item->result.error == ERROR_NONE) {
+        item->result.error = metadata_prompt_error(image, item->position.topic_id);
+    }
     if (item->result.error != ERROR_NONE) {
         fetch->refused |= fetch_error_hurries(item);
         return;
@@ -232,7 +235,7 @@ static void fetch_add_request(struct fetch *fetch, const struct image *image, co
             item->topic = topic->topic;
             item->topic_id = topic->topic_id;
             item->position = fetch_position_of(UUID_ZERO, &topic->partitions[j]);
-            fetch_add(fetch, image, item);
+            fetch_add(fetch, image, item, fetch->prompts && j == 0);
         }
     }
 }
@@ -252,7 +255,7 @@ static void fetch_add_session(struct fetch *fetch, const struct image *image)
         item->topic = partition->topic;
         item->topic_id = partition->topic_id;
         item->position = partition->position;
-        fetch_add(fetch, image, item);
+        fetch_add(fetch, image, item, false);
     }
     ASSERT(at == fetch->item_count);
 }
@@ -319,7 +322,9 @@ void handle_fetch(struct rpc_request *request)
         handle_replica_fetch(request);
         return;
     }
-    if (rpc_fetch_takes_prompt(request)) {
+    const enum metadata_prompt prompt = metadata_prompt_take(request);
+
+    if (prompt == PROMPT_WHOLE_FETCH) {
         response->error_code = ERROR_FETCH_SESSION_TOPIC_ID_ERROR;
         rpc_request_complete(request);
         return;
@@ -327,6 +332,7 @@ void handle_fetch(struct rpc_request *request)
     fetch = arena_need(&request->arena, 1, sizeof(*fetch));
     fetch->request = request;
     fetch->home = home;
+    fetch->prompts = prompt == PROMPT_EACH_TOPIC;
     fetch->owner = read_owner_of(request);
     fetch->committed = body->isolation_level == 1;
     fetch->bytes_max = home->service->fetch_bytes_max;

@@ -83,6 +83,7 @@ struct fetch {
     bool home_wake; /* a wake-up of the home part is in this loop's queue: the next READ starts when it arrives */
     struct session_place place; /* how far the session knows what the request says */
     bool refused;    /* a partition had an error at home that its client must know now */
+    bool prompts;    /* PROMPT_EACH_TOPIC; ignored in a session, which librdkafka does not use */
     bool full;
     bool committed; /* nothing of transactions that are open or aborted (read_committed) */
     bool hurry; /* time is up or the connection is gone: answer with what there is */

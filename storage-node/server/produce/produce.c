@@ -14,9 +14,7 @@
 #include "common/batch/record_batch.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/auth/access.h"
-#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
-#include "common/rpc/server/reconnection.h"
 #include "common/wire/error.h"
 #include "storage-node/hot_keys/key_sampler.h"
 #include "storage-node/schemas/schema_check.h"
@@ -272,11 +270,11 @@ void produce_item_resumed(struct produce_item *item)
     scatter_part_release(&item->part->base);
 }
 
-static uint64_t produce_recent_pause_ns(const struct shard *shard)
+static bool produce_paused_lately(const struct shard *shard)
 {
     const struct service *service = shard->service;
 
-    return service->recent_pause_ns != NULL ? service->recent_pause_ns(service, env_now_ns(shard->env)) : 0;
+    return service->paused_lately != NULL && service->paused_lately(service, env_now_ns(shard->env));
 }
 
 /* A leader that was replaced during a pause finds requests in its sockets before it learns of that, and would
@@ -286,7 +284,7 @@ static bool produce_awaits_commit(const struct produce_part *part, const struct 
     if (part->produce->acks != 1) {
         return part->produce->acks == -1;
     }
-    return produce_recent_pause_ns(part->shard) > 0 && part->produce->timeout_ms > 0 && partition->role.isr_count > 1 &&
+    return produce_paused_lately(part->shard) && part->produce->timeout_ms > 0 && partition->role.isr_count > 1 &&
            !partition_lacks_replicas(partition);
 }
 
@@ -697,21 +695,7 @@ static void produce_plan(struct rpc_request *request, const struct image *image)
     rpc_request_run_on(request, request->env, produce_dispatch);
 }
 
-/* After a shorter pause the metadata has listed the node throughout, so no client has given up its requests. A
- * connection of this age was also opened before the pause ended. */
-#define ABANDONING_PAUSE_NS (3 * NS_PER_SECOND)
-
 void handle_produce(struct rpc_request *request)
 {
-    const struct shard *shard = shard_of_request(request);
-
-    /* The producer may have sent what waits in the socket to a new leader too. This node could lead again, or
-     * relay to that leader, and would append those records a second time. */
-    if (produce_recent_pause_ns(shard) >= ABANDONING_PAUSE_NS &&
-        config_boolean(shard->service->config, "broker.silence.reconnect.enable") &&
-        rpc_request_drop_backlog(request, env_now_ns(shard->env) - ABANDONING_PAUSE_NS)) {
-        rpc_refuse(request, ERROR_NOT_LEADER_OR_FOLLOWER, "the node has been paused, and may no longer lead");
-        return;
-    }
-    rpc_request_look(request, shard->image, request->named, produce_plan);
+    rpc_request_look(request, shard_of_request(request)->image, request->named, produce_plan);
 }

@@ -59,8 +59,8 @@ struct service {
     _Atomic uint64_t controller_heard_ns; /* when a heartbeat was last accepted; 0: never */
     _Atomic uint64_t outdated_directories; /* a directory_bit for each that was an older copy at the start */
     _Atomic uint32_t failed_creations; /* counts automatic topic creations that were refused or not sent */
-    /* On any loop: the length of a pause that has just ended, if others may have become leaders in it. May be NULL. */
-    uint64_t (*recent_pause_ns)(const struct service *service, uint64_t now_ns);
+    /* On any loop: whether a pause has just ended in which others may have become leaders. May be NULL. */
+    bool (*paused_lately)(const struct service *service, uint64_t now_ns);
     /* Adds what the node finds wrong, for `millrace status`; to be called on the first loop. NULL: no checks. */
     void (*find_problems)(struct service *service, struct problems *problems);
     /* Calls rpc_report_self, on the first loop. Set together with `find_problems`. */
