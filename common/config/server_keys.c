@@ -274,6 +274,7 @@ const struct config_foreign_key server_foreign_keys[] = {
     {"inter.broker.listener.name", NULL},
     {"controller.quorum.auto.join.enable", "a new controller observes the quorum until: millrace quorum add ID"},
     {"background.threads", NULL},
+    {"broker.silence.reconnect.enable", NULL}, /* not Kafka's, but the manual of release 0.8.0 shows it */
     {"num.network.threads", NULL},
     {"num.io.threads", NULL},
     {"num.replica.alter.log.dirs.threads", NULL},
