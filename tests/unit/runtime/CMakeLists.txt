@@ -5,7 +5,7 @@ millrace_test(test_runtime_stream SOURCES ends.c test_stream.c LINK runtime)
 millrace_test(test_runtime_secure SOURCES ends.c test_secure.c LINK runtime)
 # The system does less than it was asked to, when a test says so.
 target_link_options(test_runtime_disk PRIVATE LINKER:--wrap=fsync,--wrap=mincore,--wrap=pread,--wrap=preadv2,--wrap=pwrite,--wrap=pwritev
-    LINKER:--wrap=sync_file_range)
+    LINKER:--wrap=sync_file_range,--wrap=fallocate,--wrap=fcntl)
 target_link_options(test_runtime_lookup PRIVATE LINKER:--wrap=getaddrinfo)
 target_link_options(test_runtime_loop PRIVATE LINKER:--wrap=uv_run,--wrap=write)
 millrace_test(test_make_directories SOURCES test_make_directories.c LINK env)

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
@@ -37,6 +38,7 @@ static bool wrote_directly; /* the last write's descriptor had O_DIRECT */
 static bool direct_refused; /* as by a device whose blocks are larger than FILE_DIRECT_ALIGNMENT */
 static off_t written_back;  /* the size of the last range that sync_file_range was given */
 static int write_back_error;
+static int refusal; /* the error of fallocate and of F_OFD_SETLK; 0: they work */
 
 ssize_t __real_pread(int descriptor, void *into, size_t size, off_t offset);
 ssize_t __wrap_pread(int descriptor, void *into, size_t size, off_t offset);
@@ -57,11 +59,40 @@ int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned fl
 {
     written_back = size;
     /* Only a call that waits learns of a failed write. */
-    if (write_back_error == ENOSYS || (write_back_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_BEFORE) != 0)) {
+    if (write_back_error != 0 && (flags & SYNC_FILE_RANGE_WAIT_BEFORE) != 0) {
         errno = write_back_error;
         return -1;
     }
     return __real_sync_file_range(descriptor, offset, size, flags);
+}
+
+int __real_fallocate(int descriptor, int mode, off_t offset, off_t size);
+int __wrap_fallocate(int descriptor, int mode, off_t offset, off_t size);
+int __real_fcntl(int descriptor, int command, ...);
+int __wrap_fcntl(int descriptor, int command, ...);
+
+int __wrap_fallocate(int descriptor, int mode, off_t offset, off_t size)
+{
+    if (refusal != 0) {
+        errno = refusal;
+        return -1;
+    }
+    return __real_fallocate(descriptor, mode, offset, size);
+}
+
+int __wrap_fcntl(int descriptor, int command, ...)
+{
+    va_list arguments;
+
+    if (refusal != 0 && command == F_OFD_SETLK) {
+        errno = refusal;
+        return -1;
+    }
+    va_start(arguments, command);
+    void *argument = va_arg(arguments, void *); /* as the C library reads it, whatever the command */
+
+    va_end(arguments);
+    return __real_fcntl(descriptor, command, argument);
 }
 
 /* How much of `size` is done; 0: a signal came. */
@@ -758,13 +789,33 @@ static void a_failed_writeback_fails_all_later_syncs(void **state)
 {
     struct file *file = place_create_file(*state, "lost");
 
-    write_back_error = ENOSYS;
-    assert_int_equal(file_await_writeback(file, 0, 4096), STATUS_OK);
-    assert_int_equal(file_sync(file), STATUS_OK);
     write_back_error = EIO;
     assert_int_equal(file_await_writeback(file, 0, 4096), STATUS_IO);
     write_back_error = 0;
     assert_int_equal(file_sync(file), STATUS_IO);
+    file_unref(file);
+}
+
+/* gVisor answers ENOSYS to the wait for writeback only, and older releases answer EINVAL to the lock. */
+static void an_optional_call_that_is_refused_is_no_disk_failure(void **state)
+{
+    static const int ERRORS[] = {ENOSYS, EOPNOTSUPP, EINVAL, EPERM};
+    struct place *place = *state;
+    struct file *file = place_create_file(place, "sandboxed");
+    const char *path = place_path(place, ".lock");
+    struct file *first;
+    struct file *second;
+
+    for (size_t i = 0; i < ARRAY_COUNT(ERRORS); i++) {
+        write_back_error = refusal = ERRORS[i];
+        assert_int_equal(file_await_writeback(file, 0, 4096), STATUS_OK);
+        assert_int_equal(file_sync(file), STATUS_OK);
+        assert_int_equal(file_allocate(file, 0, 4096), STATUS_UNSUPPORTED);
+        assert_int_equal(disk_lock(place->disk, path, &first), STATUS_OK);
+        assert_int_equal(disk_lock(place->disk, path, &second), STATUS_LOCKED);
+        file_unref(first);
+    }
+    write_back_error = refusal = 0;
     file_unref(file);
 }
 
@@ -800,6 +851,7 @@ int main(void)
                                         place_close),
         cmocka_unit_test_setup_teardown(a_file_is_replaced_as_a_whole, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_failed_writeback_fails_all_later_syncs, place_open, place_close),
+        cmocka_unit_test_setup_teardown(an_optional_call_that_is_refused_is_no_disk_failure, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_lock_excludes_others_until_it_is_released, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_disk_lives_until_it_is_mounted_again, place_open, place_close),
         cmocka_unit_test_setup_teardown(a_replaced_file_has_another_identity, place_open, place_close),
