@@ -244,26 +244,12 @@ static bool seal_link(struct mirror_run *run)
     return true;
 }
 
-/* The first mirror_load_topics of a promotion or failover. */
-static bool load_for_cut_over(struct mirror_run *run)
-{
-    run->cuts_over = true;
-    if (!mirror_load_topics(run, true)) {
-        return false;
-    }
-    if (run->left_out > 0) {
-        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use them too: "
-                 "millrace mirror failover %s '*'", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
-    }
-    return true;
-}
-
 static int promote_mirrors(struct mirror_run *run)
 {
     const uint32_t timeout_ms =
         arguments_global(&run->cli->arguments, "timeout") != NULL ? run->cli->timeout_ms : PROMOTE_DEFAULT_MS;
 
-    if (!load_for_cut_over(run)) {
+    if (!mirror_load_topics(run, true)) {
         return EXIT_FAILED;
     }
     if (run->status.view.topic_count == 0) {
@@ -364,6 +350,10 @@ static void note_risks(const struct mirror_run *run)
     } else {
         cli_note("groups repeat what they have consumed since their offsets were last copied, at an unknown time");
     }
+    if (risks.deleted_topics > 0) {
+        cli_note("the source no longer has %" PRId64 " of these topics; delete those that are not needed, or the way "
+                 "back will create them there again", risks.deleted_topics);
+    }
     if (risks.source_alive) {
         cli_note("the source has responded recently; if it still does, promote loses nothing");
     }
@@ -373,7 +363,7 @@ static int fail_over(struct mirror_run *run)
 {
     struct cli *cli = run->cli;
 
-    if (!load_for_cut_over(run)) {
+    if (!mirror_load_topics(run, true)) {
         return EXIT_FAILED;
     }
     struct mirror_change_list changes = mirror_state_changes(&run->status.view, MIRROR_FAILOVER, &run->arena);

@@ -3,35 +3,6 @@
 
 #include "common/base/assert.h"
 
-static bool source_has_lost_all_topics(const struct mirror_view *view)
-{
-    for (size_t i = 0; i < view->topic_count; i++) {
-        const struct mirror_topic_view *topic = &view->topics[i];
-
-        if (!mirror_is_read_only(topic->stored->state) || topic->stored->partition_count == 0 ||
-            !mirror_stop_is_of_topic(topic->partitions[0].stored.stop)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-size_t mirror_leave_out_deleted(struct mirror_view *view)
-{
-    const size_t count = view->topic_count;
-
-    if (source_has_lost_all_topics(view)) {
-        return 0;
-    }
-    view->topic_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (view->topics[i].figures.verdict != MIRROR_VERDICT_DELETED) {
-            view->topics[view->topic_count++] = view->topics[i];
-        }
-    }
-    return count - view->topic_count;
-}
-
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena)
 {
@@ -79,6 +50,7 @@ struct mirror_risks mirror_failover_risks(const struct mirror_view *view)
     struct mirror_risks risks = {.groups_age_ms = view->links[0].agent.groups_age_ms};
 
     for (size_t i = 0; i < view->topic_count; i++) {
+        risks.deleted_topics += view->topics[i].figures.verdict == MIRROR_VERDICT_DELETED;
         for (int32_t j = 0; j < view->topics[i].stored->partition_count; j++) {
             const struct mirror_figures *figures = &view->topics[i].partitions[j].figures;
 

@@ -17,10 +17,6 @@ struct mirror_change_list {
     int32_t count;
 };
 
-/* For the promotion or failover of a whole link: removes the mirrors whose source topic is deleted from the view, and
- * returns their number. Otherwise the way back would create those topics again. If all topics are deleted or
- * recreated, none is removed: the source has probably returned with empty disks. */
-size_t mirror_leave_out_deleted(struct mirror_view *view);
 /* One change for each topic that is not promoted. They are in `arena`, and outlive the view. */
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena);
@@ -39,6 +35,7 @@ enum mirror_promotion mirror_promotion_of(const struct mirror_view *view);
 struct mirror_risks {
     int64_t missing_records;    /* the last known lag of the partitions that have one */
     int64_t unknown_partitions; /* the others */
+    int64_t deleted_topics;     /* mirrors of topics that the source no longer has */
     int64_t groups_age_ms;      /* since the offsets of all partitions were copied; -1: unknown */
     bool source_alive;          /* it has responded recently, so a promotion may be possible */
 };

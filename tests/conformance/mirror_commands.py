@@ -575,24 +575,20 @@ def a_stopped_partition_says_what_to_do(stack):
                 lambda: target.run('mirror resume old', code=None) and target.records('orders'))
 
 
-def a_failover_skips_deleted_topics_unless_the_source_has_lost_all(stack):
-    """To the link `wiped`, the source looks like one that has returned with empty disks."""
-    source, target = linked_pair(stack, 'orders', 'retired', 'bills')
-    target.link('wiped', source.port)
+def a_failover_takes_the_mirrors_of_deleted_topics_too(stack):
+    source, target = linked_pair(stack, 'orders', 'retired')
     target.run('mirror add old orders retired')
-    target.run('mirror add wiped bills')
-    for topic in ('orders', 'retired', 'bills'):
+    for topic in ('orders', 'retired'):
         target.await_copy(source, topic)
-    source.run('topic delete retired bills --yes')
-    await_equal('verdicts', {'orders': 'caught_up', 'retired': 'deleted', 'bills': 'deleted'},
-                lambda: target.states('verdict'))
+    source.run('topic delete retired --yes')
+    await_equal('verdicts', {'orders': 'caught_up', 'retired': 'deleted'}, lambda: target.states('verdict'))
+    target.refuses('mirror promote old --yes', 'delete the mirror if that is intended')
     source.run('dev down')
     target.run('mirror pause old')
     expect('the resumed mirrors', ['orders', 'copying', '0', 'retired', 'deleted', '0'],
            target.run('mirror resume old').stdout.split()[3:])
-    target.refuses('mirror failover old --yes', 'the source has deleted 1 topic', code=0)
-    target.run('mirror failover wiped --yes')
-    expect('states', {'orders': 'promoted', 'retired': 'copying', 'bills': 'promoted'}, target.states())
+    target.refuses('mirror failover old --yes', 'the source no longer has 1 of these topics', code=0)
+    expect('states', {'orders': 'promoted', 'retired': 'promoted'}, target.states())
 
 
 def a_changed_password_and_a_lost_source(stack):
@@ -960,7 +956,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,
          a_damaged_copy_is_not_promoted, a_link_has_the_rights_of_its_owner,
-         a_failover_skips_deleted_topics_unless_the_source_has_lost_all)
+         a_failover_takes_the_mirrors_of_deleted_topics_too)
 
 
 def with_cleanup(test):

@@ -134,8 +134,8 @@ static bool compaction_has_stopped(const struct mirror_decision *step)
 }
 
 /* A stop for compaction rests on what the source may have done in the past, so a retry could not find it again. A stop
- * for a deleted topic ends by MIRROR_FOLLOW. Were it cleared while the source is down, a failover would promote the
- * mirror of a topic that the source has deleted. */
+ * for a deleted topic ends by MIRROR_FOLLOW. Were it cleared while the source is down, the mirror would count as
+ * stalled, and raise an alert for a topic that nobody needs. */
 bool mirror_decide_resume(struct mirror_decision *step)
 {
     const struct decision *decision = &step->decision;
