@@ -16,7 +16,8 @@ static const struct {
     {"deleted", "the source no longer has the partition",
      "delete the mirror if that is intended, or fail it over if the source has lost its data; it goes on by itself if "
      "the source's topic is undeleted"},
-    {"other_cluster", "the link's file leads to another cluster", "correct the file and run `millrace mirror resume`"},
+    {"other_cluster", "the source has lost its data, or the link's file leads to another cluster",
+     "fail over if the data is lost; otherwise correct the file and run `millrace mirror resume`"},
     {"compacted", "the source may have compacted away a tombstone or transaction marker that was not copied",
      "delete the topic and add it again, or accept the risk with `millrace mirror resume --force`"},
     {"old_format", "the source has a batch in a message format from before Kafka 0.11",
@@ -44,7 +45,7 @@ const char *mirror_operation_name(int8_t operation)
     static const char *const names[MIRROR_OPERATION_COUNT] = {
         NULL,      "add",    "set",  "remove",    "seal",     "pause",  "resume", "promote", "failover",
         "reverse", "create", "grow", "configure", "complete", "cancel", "raise",  "stop",    "note",
-        "accept",  "configure_group", "follow"};
+        "accept",  "configure_group", "follow", "identify"};
 
     return name_in(names, ARRAY_COUNT(names), operation);
 }
