@@ -46,7 +46,7 @@ enum mirror_stop {
     MIRROR_STOP_DIVERGED,        /* the source has lost or replaced records that were copied */
     MIRROR_STOP_RECREATED,       /* the source has a new topic of that name */
     MIRROR_STOP_DELETED,         /* the source topic is gone, which is ordinary; see MIRROR_FOLLOW */
-    MIRROR_STOP_OTHER_CLUSTER,   /* the link's file leads to a cluster with another id */
+    MIRROR_STOP_OTHER_CLUSTER,   /* the source has another cluster id, or another history id */
     MIRROR_STOP_COMPACTED,       /* the source may have removed a tombstone or marker that was not copied */
     MIRROR_STOP_OLD_FORMAT,      /* a batch of format 0 or 1 */
     MIRROR_STOP_BAD_BATCH,       /* corrupt, or too large for followers */
@@ -104,6 +104,9 @@ enum mirror_operation {
      * generation. With source_id, the mirror goes on with that topic. Without, the topic is a new one, and the stop
      * becomes MIRROR_STOP_RECREATED. Controllers of release 0.7.0 refuse it with INVALID_REQUEST. */
     MIRROR_FOLLOW,
+    /* The agent's, on a link: stores source_history_id. Another id is replaced only while the link has no mirror.
+     * It needs image_has_safe_defaults. */
+    MIRROR_IDENTIFY,
     MIRROR_OPERATION_COUNT
 };
 
@@ -133,6 +136,13 @@ static inline bool mirror_is_read_only(int8_t state)
 static inline bool mirror_stop_is_of_topic(int8_t stop)
 {
     return stop == MIRROR_STOP_DELETED || stop == MIRROR_STOP_RECREATED;
+}
+
+/* Whether a source that reports this history id is known to lack the metadata that the link's mirrors were copied from.
+ * It has then lost its disks and was formed again, so its missing topics, ACLs and offsets were not deleted. */
+static inline bool mirror_source_is_replaced(const struct mirror_link *link, int64_t history_id)
+{
+    return link->source_history_id != 0 && history_id != 0 && history_id != link->source_history_id;
 }
 
 /* Whether half of the lead over the source's epoch is used up, so that MIRROR_RAISE is due. */

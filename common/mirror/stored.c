@@ -27,6 +27,7 @@ struct field {
 static const struct field LINK_FIELDS[] = {
     {"generation", FIELD_INT64, offsetof(struct mirror_link, generation)},
     {"source.cluster.id", FIELD_STRING, offsetof(struct mirror_link, source_cluster_id)},
+    {"source.history.id", FIELD_INT64, offsetof(struct mirror_link, source_history_id)},
     {"owner", FIELD_STRING, offsetof(struct mirror_link, owner)},
     {"owner.address", FIELD_STRING, offsetof(struct mirror_link, owner_address)},
     {"author", FIELD_STRING, offsetof(struct mirror_link, author)},

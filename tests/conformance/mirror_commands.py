@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -591,6 +592,32 @@ def a_failover_takes_the_mirrors_of_deleted_topics_too(stack):
     expect('states', {'orders': 'promoted', 'retired': 'promoted'}, target.states())
 
 
+def a_source_that_returns_empty_stops_its_mirrors(stack):
+    """It keeps its cluster id. After the failover it is filled again, and becomes the source once more."""
+    source, target = linked_pair(stack, 'orders')
+    target.run('mirror add old *')
+    target.await_copy(source, 'orders')
+    source.run('dev down')
+    for server in (source.home / '.local' / 'data').iterdir():
+        shutil.rmtree(server)
+    source.run('dev up')
+    source.run('topic create heartbeats')
+    await_equal('verdicts', {'orders': 'stopped'}, lambda: target.states('verdict'))
+    target.await_remark('was formed again with the same cluster id')
+    expect_in('the status', 'the source has lost its data', target.run('status', code=1).stdout)
+    target.run('mirror failover old --yes')
+    target.fill('orders', 10, 5)
+    expect('the records', 15, len(target.records('orders')))
+
+    source.link('standby', target.port)
+    source.run('mirror add standby orders')
+    source.await_copy(target, 'orders')
+    source.run('mirror promote standby --yes')
+    target.run('mirror reverse old --yes')
+    source.fill('orders', 15, 5)
+    target.await_copy(source, 'orders')
+
+
 def a_changed_password_and_a_lost_source(stack):
     source, target = Site(stack).up('--secure'), Site(stack).up()
 
@@ -956,7 +983,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,
          a_damaged_copy_is_not_promoted, a_link_has_the_rights_of_its_owner,
-         a_failover_takes_the_mirrors_of_deleted_topics_too)
+         a_failover_takes_the_mirrors_of_deleted_topics_too, a_source_that_returns_empty_stops_its_mirrors)
 
 
 def with_cleanup(test):

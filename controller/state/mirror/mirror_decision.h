@@ -20,7 +20,8 @@ struct mirror_decision {
 /* Sets the result, and returns false. The caller of the operation drops the change's records. */
 bool mirror_fail(struct mirror_decision *step, enum kafka_error error, const char *format, ...) PRINTF_LIKE(3, 4);
 
-/* Compares the change's source_cluster_id, if it has one, with this cluster's and the link's, and adopts it. */
+/* Compares the change's source_cluster_id, if it has one, with this cluster's and the link's, and adopts it.
+ * With `may_replace`, a link without mirrors forgets its source's history id. */
 bool mirror_adopt_source(struct mirror_decision *step, bool may_replace);
 /* Stores the link with its next generation, and with the sender as its owner. */
 void mirror_store_owned_link(struct mirror_decision *step);
@@ -34,6 +35,7 @@ bool mirror_decide_set(struct mirror_decision *step); /* also MIRROR_ADD */
 bool mirror_decide_remove(struct mirror_decision *step);
 bool mirror_decide_seal(struct mirror_decision *step);
 bool mirror_decide_accept(struct mirror_decision *step);
+bool mirror_decide_identify(struct mirror_decision *step);
 
 bool mirror_decide_pause(struct mirror_decision *step);
 bool mirror_decide_resume(struct mirror_decision *step);

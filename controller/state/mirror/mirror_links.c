@@ -32,6 +32,10 @@ bool mirror_adopt_source(struct mirror_decision *step, bool may_replace)
     const struct string id = step->change->source_cluster_id;
     struct mirror_link *link = &step->link;
 
+    /* A reversal may follow a source that was rebuilt since the agent last reached it. */
+    if (may_replace && link->source_history_id != 0 && find_unpromoted(step).data == NULL) {
+        link->source_history_id = 0;
+    }
     if (id.size == 0 || string_equal(id, link->source_cluster_id)) {
         return true;
     }
@@ -48,6 +52,24 @@ bool mirror_adopt_source(struct mirror_decision *step, bool may_replace)
                            STRING_ARGS(link->name), STRING_ARGS(link->source_cluster_id), STRING_ARGS(id));
     }
     link->source_cluster_id = id;
+    return true;
+}
+
+/* The generation stays, because a command that waits for its own change of the link would take this one for it. */
+bool mirror_decide_identify(struct mirror_decision *step)
+{
+    const int64_t history_id = step->change->source_history_id;
+
+    if (history_id == 0 || !image_has_safe_defaults(step->decision.image)) {
+        return mirror_fail(step, ERROR_INVALID_REQUEST, "A history id must not be 0, and needs `millrace upgrade`.");
+    }
+    if (mirror_source_is_replaced(&step->link, history_id) && find_unpromoted(step).data != NULL) {
+        return mirror_fail(step, ERROR_INCONSISTENT_CLUSTER_ID,
+                           "The mirrors of link %.*s were copied from another history of its source.",
+                           STRING_ARGS(step->link.name));
+    }
+    step->link.source_history_id = history_id;
+    mirror_link_store(step->decision.records, step->decision.image, &step->link);
     return true;
 }
 

@@ -48,6 +48,7 @@ static const struct {
     [MIRROR_ACCEPT] = {mirror_decide_accept, NEED_LINK},
     [MIRROR_CONFIGURE_GROUP] = {mirror_decide_configure_group, NEEDS_OF_AGENT | NEED_GENERATION},
     [MIRROR_FOLLOW] = {mirror_decide_follow, NEEDS_OF_AGENT | NEED_GENERATION},
+    [MIRROR_IDENTIFY] = {mirror_decide_identify, NEED_LINK},
 };
 
 bool mirror_fail(struct mirror_decision *step, enum kafka_error error, const char *format, ...)

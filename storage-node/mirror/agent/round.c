@@ -391,6 +391,11 @@ static void take_metadata(struct round *round, struct round_call *call)
                      link_has_mirrors(round) ? ""
                                              : ", or if the source was rebuilt, run millrace mirror reverse once it "
                                                "has taken over, or millrace mirror rm");
+    } else if (mirror_source_is_replaced(&round->link, response->history_id) && link_has_mirrors(round)) {
+        findings_add(&round->findings, FINDING_ERROR, "other_cluster", STRING_NULL,
+                     "the source has lost its data, and was formed again with the same cluster id; delete no mirror, "
+                     "and run millrace mirror failover %.*s",
+                     STRING_ARGS(round->link.name));
     } else {
         round->metadata = response;
         return;
@@ -405,7 +410,7 @@ void round_ask_metadata(struct round *round, struct metadata_request_topics *top
 {
     struct metadata_request *request = round_alloc(round, 0, sizeof(*request));
 
-    *request = (struct metadata_request){.topics = topics, .topics_count = count};
+    *request = (struct metadata_request){.topics = topics, .topics_count = count, .include_history_id = true};
     round_send(round, &(struct round_call){.call = {.key = API_METADATA,
                                                     .version_min = METADATA_REQUEST_VERSION_MIN,
                                                     .request = request,

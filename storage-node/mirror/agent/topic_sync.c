@@ -29,6 +29,18 @@ static void ask_for_topics(struct round *round)
     round_ask_metadata(round, names, round->closing ? (int32_t)round->topic_count : -1);
 }
 
+/* This change precedes the round's others in their request, so no mirror is created before the id is stored. */
+static void identify_source(struct round *round)
+{
+    struct mirror_change change = mirror_link_change(MIRROR_IDENTIFY, round->link.name);
+
+    change.source_history_id = round->metadata->history_id;
+    if (change.source_history_id != 0 && change.source_history_id != round->link.source_history_id &&
+        image_has_safe_defaults(round->image)) {
+        round_change(round, &change);
+    }
+}
+
 static void consider_new_topic(struct round *round, const struct metadata_response_topics *source)
 {
     struct topic_sync *sync = round->topic_sync;
@@ -228,5 +240,6 @@ static void change_topics(struct round *round)
     round_send_changes(round);
 }
 
-const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, round_ask_source_history, select_topics,
-                                       copy_acls_first, ask_for_settings, change_topics, round_send_changes, NULL};
+const round_step TOPIC_SYNC_STEPS[] = {round_open_source, ask_for_topics, identify_source, round_ask_source_history,
+                                       select_topics, copy_acls_first, ask_for_settings, change_topics,
+                                       round_send_changes, NULL};

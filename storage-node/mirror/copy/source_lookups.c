@@ -171,7 +171,8 @@ static void copy_take_metadata(struct copy *copy, const struct kafka_call *call)
             copy_fail(copy, call->status != STATUS_OK ? copy_status_text(call->status)
                                                       : copy_error_text(response->error_code));
         }
-    } else if (cluster_id.size > 0 && !string_equal(cluster_id, response->cluster_id)) {
+    } else if ((cluster_id.size > 0 && !string_equal(cluster_id, response->cluster_id)) ||
+               mirror_source_is_replaced(&copy->link->stored, response->history_id)) {
         copy_rules_stop(&copy->rules, MIRROR_STOP_OTHER_CLUSTER, -1, "");
         copy_fail(copy, mirror_stop_text(MIRROR_STOP_OTHER_CLUSTER));
     } else if (copy_read_log(copy, &log)) {
@@ -271,6 +272,7 @@ static void lookups_start(void *context)
     struct metadata_request *request = arena_need(&lookups->arena, 1, sizeof(*request));
 
     metadata_list_topics(link, request);
+    request->include_history_id = true;
     lookups->running = true;
     lookups->generation = link->source->generation;
     lookups->metadata = (struct kafka_call){.key = API_METADATA,

@@ -2,6 +2,7 @@
  * the way (auto.create.topics.enable), by the controller. */
 #include "storage-node/server/admin/admin_handlers.h"
 
+#include "common/metadata/restore.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
@@ -179,6 +180,9 @@ static void metadata_look(struct rpc_request *request, const struct image *image
 
     metadata_brokers(request, image);
     response->cluster_id = string_of(shard_of_request(request)->service->cluster_id);
+    if (body->include_history_id) {
+        response->history_id = (int64_t)image_history_id(image);
+    }
     if (body->include_cluster_authorized_operations) {
         response->cluster_authorized_operations = rpc_authorized_operations(request, ACL_CLUSTER, ACL_CLUSTER_NAME);
     }

@@ -422,7 +422,7 @@ static void only_a_stop_for_a_deleted_topic_ends_by_itself(void **state)
     assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_DIVERGED);
 }
 
-/* Only the source can show again that its topic is gone. If it is down, a failover would promote the mirror. */
+/* Only the source can show again that its topic is gone. If it is down, the mirror would count as stalled. */
 static void a_resume_does_not_forget_a_deleted_topic(void **state)
 {
     struct fixture *fixture = *state;
@@ -438,6 +438,39 @@ static void a_resume_does_not_forget_a_deleted_topic(void **state)
         assert_int_equal(stored_partition(fixture).stop, MIRROR_STOP_DELETED);
     }
     assert_int_equal(operate(fixture, MIRROR_RESUME, "a"), ERROR_NONE);
+}
+
+static int16_t identify(struct fixture *fixture, int64_t history_id)
+{
+    struct mirror_change change = mirror_link_change(MIRROR_IDENTIFY, LINK);
+
+    change.source_history_id = history_id;
+    return send_change(fixture, change);
+}
+
+static int64_t stored_history_id(const struct fixture *fixture)
+{
+    struct mirror_link link;
+
+    assert_true(mirror_link_find(fixture->image, LINK, NULL, &link));
+    return link.source_history_id;
+}
+
+static void the_history_of_the_source_is_replaced_only_without_mirrors(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(identify(fixture, 0), ERROR_INVALID_REQUEST);
+    assert_int_equal(identify(fixture, INT64_MIN), ERROR_NONE);
+    assert_int_equal(identify(fixture, INT64_MIN), ERROR_NONE);
+    assert_int_equal(identify(fixture, 2), ERROR_INCONSISTENT_CLUSTER_ID);
+    assert_int_equal(change_patterns(fixture, MIRROR_ADD, "old", "b"), ERROR_NONE);
+    assert_int_equal(stored_history_id(fixture), INT64_MIN);
+    assert_int_equal(operate(fixture, MIRROR_FAILOVER, "a"), ERROR_NONE);
+    assert_int_equal(identify(fixture, 2), ERROR_NONE);
+    assert_int_equal(stored_history_id(fixture), 2);
+    assert_int_equal(change_patterns(fixture, MIRROR_ADD, "old", "c"), ERROR_NONE);
+    assert_int_equal(stored_history_id(fixture), 0);
 }
 
 static void other_requests_cannot_change_what_follows_the_source(void **state)
@@ -818,6 +851,7 @@ int run_mirror_tests(void)
         TEST(a_stop_stays_until_an_operator_resumes),
         TEST(only_a_stop_for_a_deleted_topic_ends_by_itself),
         TEST(a_resume_does_not_forget_a_deleted_topic),
+        TEST(the_history_of_the_source_is_replaced_only_without_mirrors),
         TEST(other_requests_cannot_change_what_follows_the_source),
         TEST(a_link_configures_a_group_only_until_the_cut_over),
         TEST(a_copied_dead_letter_topic_opens_schemas_only_for_a_real_queue),
