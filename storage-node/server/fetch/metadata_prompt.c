@@ -13,7 +13,8 @@ enum metadata_prompt metadata_prompt_take(const struct rpc_request *request)
     if (!rpc_request_take_stale_mark(request, &software)) {
         return PROMPT_NONE;
     }
-    if (string_is(software, "apache-kafka-java")) {
+    /* "kgo" is franz-go. */
+    if (string_is(software, "apache-kafka-java") || string_is(software, "kgo")) {
         return request->version >= FETCH_VERSION_WITH_TOPIC_IDS ? PROMPT_WHOLE_FETCH : PROMPT_NONE;
     }
     /* Confluent's bindings of librdkafka report their own names. */

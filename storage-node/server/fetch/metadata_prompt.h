@@ -9,7 +9,7 @@
 
 enum metadata_prompt {
     PROMPT_NONE,
-    PROMPT_WHOLE_FETCH, /* Java: the response is FETCH_SESSION_TOPIC_ID_ERROR */
+    PROMPT_WHOLE_FETCH, /* Java and franz-go: the response is FETCH_SESSION_TOPIC_ID_ERROR */
     PROMPT_EACH_TOPIC   /* librdkafka refreshes only topics with an error: see metadata_prompt_error */
 };
 

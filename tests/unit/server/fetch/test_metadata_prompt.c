@@ -48,15 +48,19 @@ static void fence_a_replica(struct fixture *fixture, uint8_t topic, int32_t part
     box_apply(&fixture->box);
 }
 
-static void java_gets_one_error_for_its_session(void **state)
+static void java_and_franz_go_get_one_error_for_their_session(void **state)
 {
-    connect_as(*state, "apache-kafka-java");
-    expect_errors(*state, WITH_IDS, ERROR_NONE, ERROR_NONE);
-    mark_connections(*state);
-    expect_errors(*state, WITH_IDS, ERROR_FETCH_SESSION_TOPIC_ID_ERROR, ERROR_NONE);
-    expect_errors(*state, WITH_IDS, ERROR_NONE, ERROR_NONE);
-    mark_connections(*state);
-    expect_errors(*state, WITH_IDS - 1, ERROR_NONE, ERROR_NONE);
+    static const char *const NAMES[] = {"apache-kafka-java", "kgo"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        connect_as(*state, NAMES[i]);
+        expect_errors(*state, WITH_IDS, ERROR_NONE, ERROR_NONE);
+        mark_connections(*state);
+        expect_errors(*state, WITH_IDS, ERROR_FETCH_SESSION_TOPIC_ID_ERROR, ERROR_NONE);
+        expect_errors(*state, WITH_IDS, ERROR_NONE, ERROR_NONE);
+        mark_connections(*state);
+        expect_errors(*state, WITH_IDS - 1, ERROR_NONE, ERROR_NONE);
+    }
 }
 
 static void librdkafka_gets_one_error_for_one_partition(void **state)
@@ -94,7 +98,7 @@ static void other_libraries_get_no_error(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        TEST(java_gets_one_error_for_its_session),
+        TEST(java_and_franz_go_get_one_error_for_their_session),
         TEST(librdkafka_gets_one_error_for_one_partition),
         TEST(a_topic_without_a_fenced_replica_gets_no_error),
         TEST(other_libraries_get_no_error),
