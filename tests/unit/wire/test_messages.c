@@ -140,10 +140,12 @@ static void every_message_cut_anywhere_is_refused(void **state)
             for (size_t size = 0; size < whole.size; size++) {
                 /* A copy of its own, so that the sanitizer sees a read past the end. */
                 uint8_t *cut = memory_copy(whole.data, size);
+                const struct arena_mark mark = arena_mark(&fixture->filled);
 
                 if (read_and_rewrite(fixture, row, version, bytes_of(cut, size))) {
                     fail_msg("%s version %d is accepted after %zu of %zu bytes", row->name, version, size, whole.size);
                 }
+                arena_rewind(&fixture->filled, &mark);
                 memory_free(cut);
             }
         }
