@@ -144,7 +144,8 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("offsets.commit.timeout.ms", MS, NONE, "5000", 1, INT32_MAX,
                  "Time that an offset commit waits for replication before it fails with a retriable error."),
     CONFIG_INT32("offsets.retention.minutes", MINUTES, NONE, "10080", 1, INT32_MAX,
-                 "Retention time of the committed offsets of a group without members."),
+                 "Retention time of the committed offsets of a group without members. Unless it is set, an offset "
+                 "lasts as long as its topic keeps records, but at least this default and at most 365 days."),
     CONFIG_INT64("offsets.retention.check.interval.ms", MS, NONE, "600000", 1, INT64_MAX / 1000000,
                  "Interval between checks for expired offsets."),
 };

@@ -319,20 +319,26 @@ static void revive_offset(const struct group_coordinator *groups, struct coordin
     writer_deinit(&value);
 }
 
-/* While deletion is paused no offset expires: those of a restored cluster may be older than their retention. */
+/* While deletion is paused no offset expires: those of a restored cluster may be older than their retention.
+ * `*topic_ms` caches the retention of the topic's offsets, which is costly to find; it is 0 at first. */
 static bool offset_is_obsolete(const struct group_coordinator *groups, const struct group *group,
                                const struct committed_topic *topic, const struct committed_offset *offset,
-                               const struct topic_fate *fate, int64_t wall_ms)
+                               const struct topic_fate *fate, int64_t wall_ms, int64_t *topic_ms)
 {
     const struct image *image = *groups->service->image;
-    const int64_t retention_ms = groups->service->retention_ms;
+    const bool unused = group_offset_expired(group, offset, wall_ms, groups->service->retention_ms) &&
+                        !group_needs_offsets(group, topic->name);
+
+    if (unused && *topic_ms == 0) {
+        *topic_ms = group_service_retention_ms(groups->service, topic->name);
+    }
+    const int64_t retention_ms = unused ? *topic_ms : groups->service->retention_ms;
 
     if (copied_offsets_are_kept(image, topic->name, offset, wall_ms, retention_ms)) {
         return false;
     }
     return (!fate->recoverable && topic_is_deleted(groups, image_topic_by_name(image, topic->name), offset, wall_ms)) ||
-           (group_offset_expired(group, offset, wall_ms, retention_ms) && !group_needs_offsets(group, topic->name) &&
-            !image_deletion_is_paused(image));
+           (unused && group_offset_expired(group, offset, wall_ms, retention_ms) && !image_deletion_is_paused(image));
 }
 
 /* Writes at most one batch for the group's expired and undeleted offsets. Returns the number of offsets examined. */
@@ -348,6 +354,7 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
 
     while (count < ERASED_PER_BATCH && (topic = map_next(&group->offsets.topics, &at)) != NULL) {
         struct committed_offset *offset;
+        int64_t topic_ms = 0;
         size_t next = 0;
 
         while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
@@ -356,7 +363,8 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
             /* A tombstone would also erase the newer offset that an open transaction holds for the partition. */
             if (offset->leaving == groups->expiry_round ||
                 undeleted_offset_waits(*groups->service->image, fate.successor, offset->partition) ||
-                (fate.successor == NULL && !offset_is_obsolete(groups, group, topic, offset, &fate, wall_ms)) ||
+                (fate.successor == NULL &&
+                 !offset_is_obsolete(groups, group, topic, offset, &fate, wall_ms, &topic_ms)) ||
                 pending_offsets_has(&groups->pending, group->id, topic->name, offset->partition)) {
                 continue;
             }

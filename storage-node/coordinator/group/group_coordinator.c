@@ -356,6 +356,7 @@ void group_service_init(struct group_service *service, const struct config *conf
                                 .session_timeout_max_ms = config_int32(config, "group.max.session.timeout.ms")};
     group_service_init_settings(service, config);
     service->image = image;
+    service->config = config;
     service->retention_ms = (int64_t)config_int32(config, "offsets.retention.minutes") * 60 * 1000;
     service->expiry_interval_ns = (uint64_t)config_int64(config, "offsets.retention.check.interval.ms") * NS_PER_MS;
     service->offset_metadata_max = config_int32(config, "offset.metadata.max.bytes");

@@ -90,7 +90,8 @@ struct group_service {
     bool upgrades;   /* a classic group with members may become a consumer group */
     bool downgrades; /* a consumer group with members may become a classic group */
     struct image *const *image; /* the loop's current metadata image */
-    int64_t retention_ms;
+    const struct config *config;
+    int64_t retention_ms; /* offsets.retention.minutes: the least that group_service_retention_ms returns */
     uint64_t expiry_interval_ns;
     int32_t offset_metadata_max;
     struct list answered; /* of struct group_wait: completed at the end of the loop iteration */

@@ -33,6 +33,9 @@ struct group_coordinator {
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step);
 /* group_settings.c: reads the node's group.consumer.*, group.share.* and group.streams.* settings. */
 void group_service_init_settings(struct group_service *service, const struct config *config);
+/* How long an unused offset in the topic lasts. Unless offsets.retention.minutes is set, that is as long as the topic
+ * keeps its records, between that setting's default and a year: a group that loses its offset skips what is unread. */
+int64_t group_service_retention_ms(const struct group_service *service, struct string topic);
 /* Replaces `*value` with the group's override of the setting, clamped to the node's bounds, if it has one. */
 void group_override(const struct group_service *service, struct string group_id, enum group_setting setting,
                     int32_t *value);

@@ -1,6 +1,10 @@
 /* The node's settings for consumer, share and streams groups, and the overrides of single groups. */
 #include "common/config/cluster/group_config.h"
+#include "common/config/cluster/topic_config.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
+
+/* Groups that were used once must go at some time, even if their topic keeps its records for ever. */
+#define OFFSET_RETENTION_MAX_MS (INT64_C(365) * 24 * 60 * 60 * 1000)
 
 static const char *const SETTINGS[GROUP_SETTING_COUNT] = {
     [CONSUMER_SETTING_SESSION] = GROUP_CONFIG_SESSION_TIMEOUT,
@@ -78,4 +82,22 @@ void group_override(const struct group_service *service, struct string group_id,
     }
     number = number > service->setting_max[setting] ? service->setting_max[setting] : number;
     *value = (int32_t)(number < service->setting_min[setting] ? service->setting_min[setting] : number);
+}
+
+int64_t group_service_retention_ms(const struct group_service *service, struct string topic)
+{
+    const struct image *image = *service->image;
+    const struct topic_config_sources sources = {
+        .image = image, .config = service->config, .broker_id = -1, .topic = topic};
+    struct topic_config settings;
+
+    if (config_is_given(service->config, "offsets.retention.minutes") || !image_has_safe_defaults(image) ||
+        image_topic_by_name(image, topic) == NULL) {
+        return service->retention_ms;
+    }
+    topic_config_effective(&sources, &settings);
+    if (!settings.cleanup_delete || settings.retention_ms < 0 || settings.retention_ms > OFFSET_RETENTION_MAX_MS) {
+        return OFFSET_RETENTION_MAX_MS;
+    }
+    return settings.retention_ms > service->retention_ms ? settings.retention_ms : service->retention_ms;
 }
