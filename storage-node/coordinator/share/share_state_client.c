@@ -69,9 +69,14 @@ static void attempt_pause(struct share_state_client *client, struct share_state_
     }
 }
 
+static bool lists_offset(enum share_state_operation operation)
+{
+    return operation == SHARE_STATE_END_OFFSET || operation == SHARE_STATE_LOG_START;
+}
+
 static bool asks_leader(enum share_state_operation operation)
 {
-    return operation == SHARE_STATE_END_OFFSET || operation == SHARE_STATE_PREVIEW;
+    return lists_offset(operation) || operation == SHARE_STATE_PREVIEW;
 }
 
 /* The node that serves the call; -1: none at present. */
@@ -213,7 +218,7 @@ void share_state_send(struct share_state_client *client, struct share_state_call
     call->attempt = attempt;
     attempt->call = call;
     attempt->deadline_ns = env_now_ns(client->options.env);
-    attempt->deadline_ns += call->operation == SHARE_STATE_END_OFFSET ? 0 : PATIENCE_NS;
+    attempt->deadline_ns += lists_offset(call->operation) ? 0 : PATIENCE_NS;
     list_init(&attempt->item.link);
     if (client->answering) {
         list_append(&client->deferred, &attempt->item.link);
@@ -252,7 +257,7 @@ struct share_state_client *share_state_client_create(const struct share_state_cl
             .env = options->env,
             .node_id = options->node_id,
             .network = *options->network,
-            .client_id = i == SHARE_STATE_END_OFFSET ? LAG_CLIENT_ID : SHARE_STATE_CLIENT_ID,
+            .client_id = lists_offset((enum share_state_operation)i) ? LAG_CLIENT_ID : SHARE_STATE_CLIENT_ID,
             .timeout_ms = REQUEST_TIMEOUT_MS,
             .count_max = asks_leader((enum share_state_operation)i) ? 1 : (uint32_t)CALLS_PER_REQUEST,
             .api = api->key,

@@ -122,9 +122,10 @@ CONVERSIONS(delete_share_group_state, DELETE_REQUEST, NO_FIELDS)
 CONVERSIONS(read_share_group_state_summary, SUMMARY_REQUEST, SUMMARY_RESPONSE)
 
 #define TIMESTAMP_LATEST (-1)
+#define TIMESTAMP_EARLIEST (-2)
 
 /* For one entry only, because ListOffsets refuses a partition that is named twice. */
-static const void *end_offset_write(const struct share_state_entry *entry, int32_t count UNUSED, struct arena *arena)
+static const void *list_offset_write(const struct share_state_entry *entry, int64_t timestamp, struct arena *arena)
 {
     struct list_offsets_request *request = arena_need(arena, 1, sizeof(*request));
     struct list_offsets_request_topics *topic = arena_need(arena, 1, sizeof(*topic));
@@ -133,12 +134,22 @@ static const void *end_offset_write(const struct share_state_entry *entry, int32
     list_offsets_request_init(request);
     list_offsets_request_topics_partitions_init(row);
     row->partition_index = entry->key.partition;
-    row->timestamp = TIMESTAMP_LATEST;
+    row->timestamp = timestamp;
     *topic = (struct list_offsets_request_topics){.name = entry->topic_name, .partitions_count = 1, .partitions = row};
     request->replica_id = -1;
     request->topics_count = 1;
     request->topics = topic;
     return request;
+}
+
+static const void *end_offset_write(const struct share_state_entry *entry, int32_t count UNUSED, struct arena *arena)
+{
+    return list_offset_write(entry, TIMESTAMP_LATEST, arena);
+}
+
+static const void *log_start_write(const struct share_state_entry *entry, int32_t count UNUSED, struct arena *arena)
+{
+    return list_offset_write(entry, TIMESTAMP_EARLIEST, arena);
 }
 
 static void end_offset_read(const void *message, int32_t index UNUSED, struct share_state_entry *entry)
@@ -149,6 +160,12 @@ static void end_offset_read(const void *message, int32_t index UNUSED, struct sh
         entry->error = response->topics[0].partitions[0].error_code;
         entry->state.end_offset = response->topics[0].partitions[0].offset;
     }
+}
+
+static void log_start_read(const void *message, int32_t index, struct share_state_entry *entry)
+{
+    end_offset_read(message, index, entry);
+    entry->state.start_offset = entry->state.end_offset;
 }
 
 /* For one entry only, because a ShareAcknowledge request names one group. */
@@ -195,4 +212,5 @@ const struct share_state_api SHARE_STATE_APIS[SHARE_STATE_OPERATIONS] = {
     [SHARE_STATE_SUMMARIZE] = {API_READ_SHARE_GROUP_STATE_SUMMARY, 1, FUNCTIONS(read_share_group_state_summary)},
     [SHARE_STATE_END_OFFSET] = {API_LIST_OFFSETS, 7, end_offset_write, end_offset_read, NULL, NULL},
     [SHARE_STATE_PREVIEW] = {API_SHARE_ACKNOWLEDGE, 1, preview_write, preview_read, NULL, NULL},
+    [SHARE_STATE_LOG_START] = {API_LIST_OFFSETS, 7, log_start_write, log_start_read, NULL, NULL},
 };
