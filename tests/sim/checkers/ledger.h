@@ -72,9 +72,16 @@ struct ledger_topic {
     bool deleted;  /* acknowledged: it is gone */
     int32_t partition_count;      /* highest seen */
     int32_t partitions_promised;  /* highest acknowledged */
+    int32_t partitions_requested; /* highest that a growth has asked for; 0: there was none */
     size_t config_count;          /* it was created with so many settings, if `promised` */
     struct ledger_partition partitions[LEDGER_PARTITIONS_MAX];
 };
+
+/* The most partitions that the topic can have by now. */
+static inline int32_t ledger_partitions_max(const struct ledger_topic *topic)
+{
+    return topic->partitions_requested > topic->partition_count ? topic->partitions_requested : topic->partition_count;
+}
 
 struct ledger_record {
     uint8_t topic;

@@ -308,6 +308,7 @@ static void operator_grow(struct operator_run *run, struct rpc_client *rpc)
     create_partitions_request_topics_init(&topic);
     create_partitions_request_topics_init(&other);
     run->count = run->topic->partition_count + 1;
+    run->topic->partitions_requested = run->count;
     topic.name = string_of(run->topic->name);
     topic.count = run->count;
     topic.assignments_count = -1;
