@@ -209,6 +209,11 @@ static bool groups_idle(const struct shard *shard)
     return group_service_idle(&shard->groups);
 }
 
+static void groups_on_image(struct shard *shard)
+{
+    group_service_on_image(&shard->groups);
+}
+
 static void groups_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
 {
     if (event != PARTITION_EVENT_ADDED) {
@@ -378,7 +383,7 @@ static const struct component COMPONENTS[] = {
     {probes_create, probes_stop, probes_destroy, probes_idle, NULL, NULL},
     {share_state_create, share_state_stop, share_state_destroy, share_state_idle, share_state_on_image,
      share_state_on_partition},
-    {groups_create, groups_stop, groups_destroy, groups_idle, NULL, groups_on_partition},
+    {groups_create, groups_stop, groups_destroy, groups_idle, groups_on_image, groups_on_partition},
     {transactions_create, transactions_stop, transactions_destroy, transactions_idle, transactions_on_image,
      transactions_on_partition},
     /* Before the reader, whose client must have no calls when it stops. */

@@ -4,7 +4,7 @@ millrace_library(group_coordinator
         group_records.c group_settings.c group_table.c group_write.c offset_commits.c offset_scan.c pending_offsets.c
         protocol_migration.c regex_subscriptions.c share_requests.c share_state_job.c streams_describe.c
         streams_heartbeat.c
-        copied_offsets.c
+        baseline_writes.c baselines.c copied_offsets.c
         undeleted_offsets.c
     LINK mirror group_share group_streams group_consumer group_classic group_base share_coordinator coordinator_runtime
         topic_config metadata wire batch env trace base)

@@ -7,6 +7,7 @@
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/group/baseline_writes.h"
 #include "storage-node/coordinator/group/copied_offsets.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/group/group_write.h"
@@ -108,7 +109,8 @@ static void deletion_continue(struct group_deletion *deletion, struct group *gro
             count++;
         }
     }
-    if (count == group->offsets.count &&
+    count += group_baselines_erase(group, batch.write, ERASED_PER_BATCH - count);
+    if (count == group->offsets.count + group->baselines.topics.count &&
         pending_offsets_each(&groups->pending, group->id, ERASED_PER_BATCH - count, erase_pending, &batch)) {
         struct group_write *last = group_write_begin(groups, group, batch.write);
 
@@ -164,6 +166,7 @@ void group_coordinator_delete(struct group_coordinator *groups, struct string gr
 
 struct offsets_deletion {
     struct group_coordinator *groups;
+    struct string group_id; /* borrowed from the request */
     struct group_wait *wait;
 };
 
@@ -179,12 +182,18 @@ static void offsets_deletion_end(struct group_coordinator *groups, struct group_
 static void offsets_deletion_written(void *context, int16_t error)
 {
     struct offsets_deletion *deletion = context;
+    struct group *group =
+        deletion->groups->left ? NULL : group_table_find(&deletion->groups->table, deletion->group_id);
 
+    /* A group whose last offset in a topic is gone must not get offsets when that topic grows. */
+    if (error == ERROR_NONE && group != NULL && !group->dead) {
+        group_baselines_review(deletion->groups, group);
+    }
     offsets_deletion_end(deletion->groups, deletion->wait, error);
     memory_free(deletion);
 }
 
-static void delete_topic_offsets(const struct group_coordinator *groups, const struct group *group,
+static void delete_topic_offsets(const struct group_coordinator *groups, struct group *group,
                                  const struct offset_delete_request_topics *topic,
                                  struct offset_delete_response_topics *answer, struct coordinator_write **write)
 {
@@ -201,7 +210,8 @@ static void delete_topic_offsets(const struct group_coordinator *groups, const s
             answer->partitions[i].error_code = ERROR_GROUP_SUBSCRIBED_TO_TOPIC;
             continue;
         }
-        if (group->commits > 0 || (committed != NULL && committed_topic_find(committed, partition) != NULL) ||
+        if (baselines_note_deletion(&group->baselines, *groups->service->image, topic->name, partition) ||
+            group->commits > 0 || (committed != NULL && committed_topic_find(committed, partition) != NULL) ||
             pending_offsets_has(&groups->pending, group->id, topic->name, partition)) {
             erase_offset(groups, write, group, topic->name, partition);
         }
@@ -221,7 +231,7 @@ static int16_t offsets_deletion_error(const struct group *group)
 void group_coordinator_delete_offsets(struct group_coordinator *groups, const struct offset_delete_request *request,
                                       struct group_wait *wait)
 {
-    const struct group *group = group_to_erase(groups, request->group_id);
+    struct group *group = group_to_erase(groups, request->group_id);
     struct offset_delete_response *response = wait->response;
     const int16_t error = offsets_deletion_error(group);
     struct offsets_deletion *deletion;
@@ -239,7 +249,8 @@ void group_coordinator_delete_offsets(struct group_coordinator *groups, const st
         return;
     }
     deletion = memory_alloc(sizeof(*deletion));
-    *deletion = (struct offsets_deletion){.groups = groups, .wait = wait};
+    *deletion = (struct offsets_deletion){.groups = groups, .group_id = request->group_id, .wait = wait};
+    group_baselines_store(groups, group);
     coordinator_write_commit(write, offsets_deletion_written, deletion);
 }
 
@@ -374,6 +385,11 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
                 revive_offset(groups, &write, group, topic->name, offset, fate.successor);
                 revived++;
             } else {
+                if (baselines_find(&group->baselines, topic->name, offset->topic_id) != NULL ||
+                    uuid_is_zero(offset->topic_id)) {
+                    (void)baselines_note_deletion(&group->baselines, *groups->service->image, topic->name,
+                                                  offset->partition);
+                }
                 erase_offset(groups, &write, group, topic->name, offset->partition);
             }
         }
@@ -385,19 +401,20 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
     if (count > revived) {
         trace_info("offsets_expired", T_STRING("group", group->id), T_UINT("count", count - revived));
     }
+    group_baselines_review(groups, group);
     if (write != NULL) {
         coordinator_write_commit(write, expiry_written, NULL);
     }
     return examined;
 }
 
-/* Whether the group can be deleted as unused: it has no members and no offsets, not even pending ones. */
+/* Whether the group can be deleted as unused: it has no members and no offsets, not even pending or implied ones. */
 static bool group_is_unused(const struct group_coordinator *groups, const struct group *group)
 {
     const struct group_status status = group_status(group);
 
     return group->offsets.count == 0 && status.empty && !status.pending_members && !status.state_elsewhere &&
-           !pending_offsets_has_group(&groups->pending, group->id);
+           !pending_offsets_has_group(&groups->pending, group->id) && !group_baselines_needed(groups, group);
 }
 
 /* Arms the timer for the next regular round. */

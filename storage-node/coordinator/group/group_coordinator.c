@@ -7,6 +7,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/group/baseline_writes.h"
 #include "storage-node/coordinator/group/group_write.h"
 #include "storage-node/coordinator/group/share_state_job.h"
 
@@ -178,6 +179,9 @@ static const struct coordinator_kind GROUP_KIND = {
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step)
 {
     if (group != NULL) {
+        if (step->store || (group->ops->write != NULL && group->ops->is_dirty(group->state))) {
+            group_baselines_on_members(groups, group);
+        }
         if (step->store) {
             group_store_classic(groups, group);
         }
@@ -357,6 +361,7 @@ void group_service_init(struct group_service *service, const struct config *conf
     group_service_init_settings(service, config);
     service->image = image;
     service->config = config;
+    service->keeps_baselines = false;
     service->retention_ms = (int64_t)config_int32(config, "offsets.retention.minutes") * 60 * 1000;
     service->expiry_interval_ns = (uint64_t)config_int64(config, "offsets.retention.check.interval.ms") * NS_PER_MS;
     service->offset_metadata_max = config_int32(config, "offset.metadata.max.bytes");
@@ -385,6 +390,21 @@ void group_service_deinit(struct group_service *service)
 void group_service_on_role_change(struct group_service *service, const struct partition *partition)
 {
     coordinators_on_role_change(&service->coordinators, partition);
+}
+
+void group_service_on_image(struct group_service *service)
+{
+    struct group_coordinator *groups;
+    bool loading = false;
+    size_t at = 0;
+
+    if (service->keeps_baselines || !image_has_safe_defaults(*service->image)) {
+        return;
+    }
+    service->keeps_baselines = true;
+    while ((groups = group_service_next(service, &at, &loading)) != NULL) {
+        group_expiry_hasten(groups);
+    }
 }
 
 int16_t group_coordinator_find(struct group_service *service, struct uuid topic_id, int32_t partition,

@@ -21,6 +21,7 @@
  *     protocol_migration.c      converts a group to another kind
  *     offset_commits.c          validates and writes offset commits; OffsetFetch
  *     copied_offsets.c          the rules for offsets that a mirror link copies
+ *     baselines.c               implies offsets in added partitions; baseline_writes.c writes what that needs
  *     pending_offsets.c         holds the offsets committed in open transactions
  *     deletion.c                writes the tombstones of deleted groups and of deleted or expired offsets
  *     group_write.c             writes the records of the groups themselves, and delays responses until then
@@ -90,6 +91,7 @@ struct group_service {
     bool upgrades;   /* a classic group with members may become a consumer group */
     bool downgrades; /* a consumer group with members may become a classic group */
     struct image *const *image; /* the loop's current metadata image */
+    bool keeps_baselines;       /* the image has the feature level for them */
     const struct config *config;
     int64_t retention_ms; /* offsets.retention.minutes: the least that group_service_retention_ms returns */
     uint64_t expiry_interval_ns;
@@ -117,6 +119,9 @@ void group_service_deinit(struct group_service *service);
 /* Call when a partition comes online or changes its role. If it belongs to __consumer_offsets and this node leads it,
  * its groups are loaded. */
 void group_service_on_role_change(struct group_service *service, const struct partition *partition);
+
+/* Call when the image was replaced. When the cluster is upgraded, its existing groups get their baselines. */
+void group_service_on_image(struct group_service *service);
 
 /* Schedules tombstones for the offsets that groups have committed for a deleted topic. */
 void group_service_topic_deleted(struct group_service *service, struct uuid topic_id);
@@ -164,9 +169,13 @@ void group_coordinator_confirm(struct group_coordinator *groups, struct group_wa
 /* The classic protocol's Heartbeat, which writes nothing and never waits. Returns the error code. */
 int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const struct heartbeat_request *request);
 /* OffsetFetch for one group; the response is allocated in `arena`. The caller has resolved both the name and the id of
- * each topic. A topic with a zero id does not exist and has no offsets. */
+ * each topic. A topic with a zero id does not exist and has no offsets. With `implied`, the response also has the
+ * implied offsets of baselines.h, as 0. */
 void group_coordinator_fetch(struct group_coordinator *groups, const struct offset_fetch_request_groups *request,
-                             struct offset_fetch_response_groups *response, struct arena *arena);
+                             bool implied, struct offset_fetch_response_groups *response, struct arena *arena);
+/* Whether the group's offset in a partition of such a response is an implied one. */
+bool group_coordinator_implies(const struct group_coordinator *groups, struct string group_id,
+                               const struct offset_fetch_response_groups_topics *topic, int32_t partition);
 /* Sets `own` and `outdated` in the rows of such a response; see copied_offsets.h. */
 void group_coordinator_mark_own(const struct group_coordinator *groups, struct offset_fetch_response_groups *response);
 

@@ -73,7 +73,7 @@ void group_delete_share_state(struct group_coordinator *groups, struct group *gr
 /* deletion.c: starts the periodic rounds that expire offsets and delete unused groups. */
 void group_expiry_start(struct group_coordinator *groups);
 void group_expiry_stop(struct group_coordinator *groups);
-/* Begins an extra round, which commits the offsets of undeleted topics again. */
+/* Begins an extra round, which commits the offsets of undeleted topics again and creates missing baselines. */
 void group_expiry_hasten(struct group_coordinator *groups);
 /* Takes all requests from `answered` and completes them at the end of the loop iteration. */
 void group_respond_later(struct group_service *service, struct list *answered);

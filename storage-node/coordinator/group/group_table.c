@@ -35,6 +35,7 @@ static void group_free(struct group *group)
     map_deinit(&group->owed_tombstones);
     group->ops->destroy(group->state);
     group_offsets_deinit(&group->offsets);
+    baselines_deinit(&group->baselines);
     free_string(group->id);
     memory_free(group);
 }
@@ -69,6 +70,7 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group->state = classic_group_create(table->limits, wall_ms);
         map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
+        baselines_init(&group->baselines);
         list_append(&table->scanned, &group->scan_link);
         map_insert(&table->groups, name_hash(id), group);
     }
@@ -207,15 +209,29 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
     return true;
 }
 
+static bool replay_baseline(struct group_table *table, struct reader *key, const struct record *record, bool live)
+{
+    struct topic_baseline_key name;
+
+    topic_baseline_key_read(&name, key, 0);
+    if (!reader_done(key)) {
+        return false;
+    }
+    struct group *group = record->value.data != NULL ? group_table_make(table, name.group, record->timestamp)
+                                                     : group_table_find(table, name.group);
+
+    return group == NULL || baselines_replay(&group->baselines, name.topic, record, live, key->arena);
+}
+
 /* Replays the tombstone of the group's own record, which means that the group was deleted or changed its kind. A
- * serving coordinator has already made a change of kind in memory, and acts only on a deletion. Offsets remain until
- * their own tombstones are replayed. */
+ * serving coordinator has already made a change of kind in memory, and acts only on a deletion. Offsets and
+ * baselines remain until their own tombstones are replayed. */
 static void group_end(struct group_table *table, struct group *group, bool live)
 {
     if (live && !group->dead) {
         return;
     }
-    if (group->offsets.count == 0) {
+    if (group->offsets.count == 0 && group->baselines.topics.count == 0) {
         group_table_remove(table, group);
         return;
     }
@@ -300,6 +316,9 @@ void group_table_replay(struct group_table *table, const struct record *record, 
     case GROUP_RECORD_OFFSET_OLD:
     case GROUP_RECORD_OFFSET:
         understood = replay_offset(table, &reader, record->value, record->offset);
+        break;
+    case GROUP_RECORD_BASELINE:
+        understood = replay_baseline(table, &reader, record, live);
         break;
     case GROUP_RECORD_METADATA:
         understood = replay_classic(table, &reader, record->value, live);

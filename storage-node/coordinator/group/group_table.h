@@ -8,6 +8,7 @@
 
 #include "common/base/heap.h"
 #include "common/batch/record.h"
+#include "storage-node/coordinator/group/baselines.h"
 #include "storage-node/coordinator/group/classic/classic_group.h"
 #include "storage-node/coordinator/group/consumer/consumer_group.h"
 #include "storage-node/coordinator/group/group_offsets.h"
@@ -27,6 +28,7 @@ struct group {
     struct group_write *storing; /* the last write in flight that requests wait for, or NULL */
     struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
+    struct baselines baselines;
     struct list scan_link; /* in the table's `scanning` or `scanned` */
     /* The wall clock time of the last membership change that `state` does not record: one in an epoch-based group, or
      * before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */
@@ -59,7 +61,7 @@ bool group_offset_expired(const struct group *group, const struct committed_offs
 
 /* Applies a committed record. A record that cannot be decoded is counted and skipped, because a later release may have
  * written it. `live` means that the coordinator is serving: membership in memory is then at least as new as the record,
- * so only offsets and the tombstone that completes a group's deletion are applied. */
+ * so only offsets, baselines and the tombstone that completes a group's deletion are applied. */
 void group_table_replay(struct group_table *table, const struct record *record, bool live);
 /* Call when loading has finished. Gives every member a full session timeout, and schedules the groups. Of `step`, only
  * `now_ms` and the settings are used. */

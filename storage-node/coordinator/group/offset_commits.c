@@ -2,6 +2,7 @@
  * written here; its offsets become visible when group_table.c replays the records. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/group/baseline_writes.h"
 #include "storage-node/coordinator/group/copied_offsets.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/group/undeleted_offsets.h"
@@ -258,7 +259,10 @@ void group_coordinator_commit(struct group_coordinator *groups, const struct off
         commit_answer(groups, wait, error);
         return;
     }
-    group_table_make(&groups->table, request->group_id, step.wall_ms)->commits++;
+    struct group *group = group_table_make(&groups->table, request->group_id, step.wall_ms);
+
+    group->commits++;
+    group_baselines_on_commit(groups, group, request, wait->response);
     commit = memory_alloc(sizeof(*commit));
     *commit = (struct offsets_write){.groups = groups,
                                       .request = request,
@@ -300,7 +304,19 @@ static const struct committed_offset *fetch_partition(const struct committed_top
     return offset != NULL && committed_offset_is_for(offset, topic_id) ? offset : NULL;
 }
 
-static void fetch_named(const struct group *group, const struct offset_fetch_request_groups *request,
+static void fetch_implied(int32_t partition, struct offset_fetch_response_groups_topics_partitions *answer)
+{
+    fetch_offset(NULL, partition, NULL, answer);
+    answer->committed_offset = 0;
+}
+
+/* NULL if the group has none for the topic. `group` may be NULL, and the id of a topic that does not exist is zero. */
+static const struct baseline *fetch_baseline(const struct group *group, struct string name, struct uuid topic_id)
+{
+    return group != NULL && !uuid_is_zero(topic_id) ? baselines_find(&group->baselines, name, topic_id) : NULL;
+}
+
+static void fetch_named(const struct group *group, const struct offset_fetch_request_groups *request, bool implied,
                         struct offset_fetch_response_groups *response, struct arena *arena)
 {
     response->topics_count = request->topics_count;
@@ -311,6 +327,7 @@ static void fetch_named(const struct group *group, const struct offset_fetch_req
         const struct committed_topic *topic =
             group != NULL && !uuid_is_zero(wanted->topic_id) ? group_offsets_topic(&group->offsets, wanted->name)
                                                              : NULL;
+        const struct baseline *baseline = implied ? fetch_baseline(group, wanted->name, wanted->topic_id) : NULL;
 
         offset_fetch_response_groups_topics_init(answer);
         answer->name = wanted->name;
@@ -320,46 +337,73 @@ static void fetch_named(const struct group *group, const struct offset_fetch_req
         for (int32_t k = 0; k < answer->partitions_count; k++) {
             const int32_t partition = wanted->partition_indexes[k];
 
-            fetch_offset(fetch_partition(topic, wanted->topic_id, partition), partition, arena, &answer->partitions[k]);
+            if (baseline_implies(baseline, topic, partition)) {
+                fetch_implied(partition, &answer->partitions[k]);
+            } else {
+                fetch_offset(fetch_partition(topic, wanted->topic_id, partition), partition, arena,
+                             &answer->partitions[k]);
+            }
         }
     }
 }
 
-/* Offsets of deleted topics are omitted: their tombstones may not have been written yet. */
-static void fetch_all(const struct group *group, const struct image *image,
+/* Adds the topic to the response if the group has offsets in it. Those of a deleted topic are omitted: their tombstones
+ * may not have been written yet. */
+static void fetch_topic(const struct group *group, const struct image *image, struct string name, bool implied,
+                        struct offset_fetch_response_groups *response, struct arena *arena)
+{
+    struct offset_fetch_response_groups_topics *answer = &response->topics[response->topics_count];
+    const struct committed_topic *topic = group_offsets_topic(&group->offsets, name);
+    const struct topic_image *present = image_topic_by_name(image, name);
+    const struct committed_offset *offset;
+    size_t next = 0;
+
+    if (present == NULL) {
+        return;
+    }
+    const struct baseline *baseline = implied ? fetch_baseline(group, name, topic_image_id(present)) : NULL;
+    const int32_t first = baseline_next_implied(baseline, topic, image, 0);
+    const size_t implied_max = first >= 0 ? (size_t)(topic_image_partition_count(present) - first) : 0;
+
+    offset_fetch_response_groups_topics_init(answer);
+    answer->name = arena_copy_string(arena, name);
+    answer->topic_id = topic_image_id(present);
+    answer->partitions =
+        arena_need(arena, (topic != NULL ? topic->partitions.count : 0) + implied_max, sizeof(*answer->partitions));
+    while (topic != NULL && (offset = map_next(&topic->partitions, &next)) != NULL) {
+        if (committed_offset_is_for(offset, answer->topic_id)) {
+            fetch_offset(offset, offset->partition, arena, &answer->partitions[answer->partitions_count++]);
+        }
+    }
+    for (int32_t i = first; i >= 0; i = baseline_next_implied(baseline, topic, image, i + 1)) {
+        fetch_implied(i, &answer->partitions[answer->partitions_count++]);
+    }
+    response->topics_count += answer->partitions_count > 0 ? 1 : 0;
+}
+
+static void fetch_all(const struct group *group, const struct image *image, bool implied,
                       struct offset_fetch_response_groups *response, struct arena *arena)
 {
-    const struct committed_topic *topic;
     size_t at = 0;
 
     if (group == NULL) {
         return;
     }
-    response->topics = arena_need(arena, group->offsets.topics.count, sizeof(*response->topics));
-    while ((topic = map_next(&group->offsets.topics, &at)) != NULL) {
-        struct offset_fetch_response_groups_topics *answer = &response->topics[response->topics_count];
-        const struct topic_image *present = image_topic_by_name(image, topic->name);
-        const struct committed_offset *offset;
-        size_t next = 0;
-
-        if (present == NULL) {
-            continue;
+    response->topics =
+        arena_need(arena, group->offsets.topics.count + group->baselines.topics.count, sizeof(*response->topics));
+    for (const struct committed_topic *topic; (topic = map_next(&group->offsets.topics, &at)) != NULL;) {
+        fetch_topic(group, image, topic->name, implied, response, arena);
+    }
+    at = 0;
+    for (const struct baseline *baseline; (baseline = map_next(&group->baselines.topics, &at)) != NULL;) {
+        if (group_offsets_topic(&group->offsets, baseline->topic) == NULL) {
+            fetch_topic(group, image, baseline->topic, implied, response, arena);
         }
-        offset_fetch_response_groups_topics_init(answer);
-        answer->name = arena_copy_string(arena, topic->name);
-        answer->topic_id = topic_image_id(present);
-        answer->partitions = arena_need(arena, topic->partitions.count, sizeof(*answer->partitions));
-        while ((offset = map_next(&topic->partitions, &next)) != NULL) {
-            if (committed_offset_is_for(offset, answer->topic_id)) {
-                fetch_offset(offset, offset->partition, arena, &answer->partitions[answer->partitions_count++]);
-            }
-        }
-        response->topics_count += answer->partitions_count > 0 ? 1 : 0;
     }
 }
 
 void group_coordinator_fetch(struct group_coordinator *groups, const struct offset_fetch_request_groups *request,
-                             struct offset_fetch_response_groups *response, struct arena *arena)
+                             bool implied, struct offset_fetch_response_groups *response, struct arena *arena)
 {
     const struct group *group = group_table_find(&groups->table, request->group_id);
 
@@ -376,10 +420,19 @@ void group_coordinator_fetch(struct group_coordinator *groups, const struct offs
         return;
     }
     if (request->topics_count < 0) {
-        fetch_all(group, *groups->service->image, response, arena);
+        fetch_all(group, *groups->service->image, implied, response, arena);
     } else {
-        fetch_named(group, request, response, arena);
+        fetch_named(group, request, implied, response, arena);
     }
+}
+
+bool group_coordinator_implies(const struct group_coordinator *groups, struct string group_id,
+                               const struct offset_fetch_response_groups_topics *topic, int32_t partition)
+{
+    const struct group *group = group_table_find(&groups->table, group_id);
+    const struct baseline *baseline = fetch_baseline(group, topic->name, topic->topic_id);
+
+    return baseline != NULL && baseline_implies(baseline, group_offsets_topic(&group->offsets, topic->name), partition);
 }
 
 void group_coordinator_mark_own(const struct group_coordinator *groups, struct offset_fetch_response_groups *response)

@@ -1,4 +1,5 @@
 /* Scans of the committed offsets, in parts, from which consumer lag is computed. */
+#include "storage-node/coordinator/group/copied_offsets.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/runtime/names.h"
 
@@ -30,7 +31,37 @@ static void scan_offsets(const struct group *group, const struct string *names, 
     }
 }
 
-static size_t scan_group(const struct group *group, const struct offset_scan *scan)
+/* Visits the implied offsets of the topics that are not among the sorted `names`, for which `subscribed` covers every
+ * partition without a commit. Returns their number. */
+static size_t scan_implied(const struct group *group, const struct image *image, const struct string *names,
+                           int32_t count, const struct offset_scan *scan)
+{
+    size_t done = 0;
+    size_t at = 0;
+
+    for (const struct baseline *baseline; (baseline = map_next(&group->baselines.topics, &at)) != NULL;) {
+        const struct committed_topic *committed = group_offsets_topic(&group->offsets, baseline->topic);
+        const int32_t first = baseline_next_implied(baseline, committed, image, 0);
+
+        if (first < 0 || names_have(names, count, baseline->topic)) {
+            continue;
+        }
+        if (scan->topic != NULL) {
+            scan->topic(scan->context, count > 0);
+        }
+        for (int32_t i = first; i >= 0; i = baseline_next_implied(baseline, committed, image, i + 1)) {
+            /* No client has committed it here, so on a mirror it counts like a copy. */
+            const struct committed_offset offset = {
+                .partition = i, .topic_id = baseline->topic_id, .origin = OFFSET_ORIGIN_COPY};
+
+            scan->offset(scan->context, group->id, &(struct committed_topic){.name = baseline->topic}, &offset);
+            done++;
+        }
+    }
+    return done;
+}
+
+static size_t scan_group(const struct group *group, const struct image *image, const struct offset_scan *scan)
 {
     struct buffer listed;
 
@@ -46,6 +77,7 @@ static size_t scan_group(const struct group *group, const struct offset_scan *sc
     const int32_t count = done > 0 ? names_sort(names, (int32_t)done) : 0;
 
     scan_offsets(group, names, (size_t)count, scan);
+    done += scan_implied(group, image, names, count, scan);
     for (int32_t i = 0; scan->subscribed != NULL && i < count; i++) {
         done += scan->subscribed(scan->context, group->id, names[i], group_offsets_topic(&group->offsets, names[i]));
     }
@@ -79,7 +111,7 @@ bool group_service_scan_offsets(struct group_service *service, const struct offs
             struct group *group = LIST_ENTRY(list_take_first(&table->scanning), struct group, scan_link);
 
             list_append(&table->scanned, &group->scan_link);
-            done += scan_group(group, scan);
+            done += scan_group(group, *service->image, scan);
             /* A partition that was added to a queue without workers has a backlog only once it has a state. */
             if (group->ops == &SHARE_GROUP_OPS) {
                 (void)group_coordinator_grow_share_state(groups, group->id, NULL);

@@ -4,6 +4,7 @@
  * that resumed from the offsets of a replaced coordinator would process committed input a second time. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/group/log_start_lookup.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/group_request.h"
 
@@ -21,6 +22,7 @@ struct offset_fetch {
     struct offset_fetch_request_groups *groups;
     struct offset_fetch_response_groups *answers;
     struct confirmed_partition *confirmed; /* the latest first */
+    struct log_start_lookup *lookup;       /* of the current group; NULL: it needs none */
 };
 
 /* Version 1 has no error code for the group, so each requested partition carries it. */
@@ -132,15 +134,18 @@ static void fetch_hide_denied(const struct rpc_request *request, bool named,
     answer->topics_count = kept;
 }
 
-/* Withdraws the current group's offsets if the confirmation has failed, and goes on to the next group. */
-static void fetch_end_group(struct group_request *visit, const struct confirmed_partition *confirmed)
+/* Withdraws the current group's offsets if the confirmation has failed with `error`, and goes on to the next group. */
+static void fetch_end_group(struct group_request *visit, int16_t error)
 {
     const struct offset_fetch *fetch = visit->context;
     struct offset_fetch_response_groups *answer = &fetch->answers[visit->number];
 
-    if (confirmed->error != ERROR_NONE) {
-        answer->error_code = confirmed->error;
+    if (error != ERROR_NONE) {
+        answer->error_code = error;
         answer->topics_count = 0;
+    } else if (fetch->lookup != NULL) {
+        log_start_lookup_run(fetch->lookup);
+        return;
     }
     group_request_next(visit);
 }
@@ -149,7 +154,7 @@ static void fetch_confirmed(struct group_wait *wait)
 {
     struct group_request *visit = CONTAINER_OF(wait, struct group_request, wait);
 
-    fetch_end_group(visit, ((const struct offset_fetch *)visit->context)->confirmed);
+    fetch_end_group(visit, ((const struct offset_fetch *)visit->context)->confirmed->error);
 }
 
 static void fetch_confirm(struct group_request *visit)
@@ -162,7 +167,7 @@ static void fetch_confirm(struct group_request *visit)
         confirmed = confirmed->next;
     }
     if (confirmed != NULL) {
-        fetch_end_group(visit, confirmed);
+        fetch_end_group(visit, confirmed->error);
         return;
     }
     confirmed = arena_need(&visit->request->arena, 1, sizeof(*confirmed));
@@ -175,15 +180,18 @@ static void fetch_confirm(struct group_request *visit)
 
 static void fetch_each(struct group_request *visit, int16_t error)
 {
-    const struct offset_fetch *fetch = visit->context;
-    const bool stable = ((const struct offset_fetch_request *)visit->request->body)->require_stable;
+    struct offset_fetch *fetch = visit->context;
+    const struct offset_fetch_request *body = visit->request->body;
+    const bool stable = body->require_stable;
     const struct offset_fetch_request_groups *wanted = &fetch->groups[visit->number];
     struct offset_fetch_response_groups *answer = &fetch->answers[visit->number];
 
     answer->error_code = error;
+    fetch->lookup = NULL;
     if (error == ERROR_NONE) {
-        group_coordinator_fetch(visit->coordinator, wanted, answer, &visit->request->arena);
-        if (((const struct offset_fetch_request *)visit->request->body)->wants_own) {
+        /* A mirror link replaces and deletes the offsets that it reads here, so it must see only stored ones. */
+        group_coordinator_fetch(visit->coordinator, wanted, !body->wants_own, answer, &visit->request->arena);
+        if (body->wants_own) {
             group_coordinator_mark_own(visit->coordinator, answer);
         }
         if (stable) {
@@ -193,11 +201,15 @@ static void fetch_each(struct group_request *visit, int16_t error)
             fetch_refuse_unknown(wanted, answer);
         }
         fetch_hide_denied(visit->request, wanted->topics_count >= 0, answer);
+        /* Consumers name their partitions. Tools that list all offsets measure the logs themselves. */
+        if (wanted->topics_count >= 0) {
+            fetch->lookup = log_start_lookup_prepare(visit, answer);
+        }
     }
     if (stable && answer->error_code == ERROR_NONE) {
         fetch_confirm(visit);
     } else {
-        group_request_next(visit);
+        fetch_end_group(visit, ERROR_NONE);
     }
 }
 

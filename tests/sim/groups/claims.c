@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-SITUATIONS("partition changes its proven owner", "fetched offset checked within a claim");
+SITUATIONS("partition changes its proven owner", "fetched offset checked within a claim",
+           "group starts at the beginning of an added partition");
 
 int64_t claims_next_offset(struct claims *claims, int topic, int32_t partition)
 {
@@ -17,7 +18,8 @@ int64_t claims_next_offset(struct claims *claims, int topic, int32_t partition)
 int64_t claims_floor(const struct claims *claims, int topic, int32_t partition)
 {
     const struct claimed_partition *row = &claims->partitions[topic][partition];
-    int64_t floor = row->acknowledged > 0 ? row->acknowledged : -1;
+    const bool added = claims->first_added[topic] > 0 && partition >= claims->first_added[topic];
+    int64_t floor = row->acknowledged > 0 ? row->acknowledged : (added ? 0 : -1);
 
     for (int i = 0; i < row->open_count; i++) {
         floor = row->open[i].offset < floor ? row->open[i].offset : floor;
@@ -63,7 +65,7 @@ static void claims_check_owner(struct claims *claims, const struct claimant *cla
     }
 }
 
-/* C3. */
+/* C3 and C4. No commit has the offset 0, and no records are deleted from the topic that grows. */
 static void claims_check_fetched(const struct claims *claims, const struct claim *claim, int topic, int32_t partition)
 {
     const struct ledger_topic *known = &claims->ledger->topics[topic];
@@ -72,7 +74,16 @@ static void claims_check_fetched(const struct claims *claims, const struct claim
         return;
     }
     sim_reached(claims->ledger->world, "fetched offset checked within a claim");
-    if (claim->offset < claim->floor || claim->offset > claims->partitions[topic][partition].sent) {
+    if (claim->floor == 0) {
+        sim_reached(claims->ledger->world, "group starts at the beginning of an added partition");
+    }
+    if (claim->offset == 0 && (partition == 0 || known->partitions_requested == 0)) {
+        sim_fail(claims->ledger->world, "the group starts at the beginning of %s-%d, which was not added", known->name,
+                 partition);
+    } else if (claim->floor == 0 && claim->offset < 0) {
+        sim_fail(claims->ledger->world, "the group has no offset in %s-%d, which was added while it read the topic",
+                 known->name, partition);
+    } else if (claim->offset < claim->floor || claim->offset > claims->partitions[topic][partition].sent) {
         sim_fail(claims->ledger->world, "the group had committed offset %" PRId64 " of %s-%d; its owner got %" PRId64,
                  claim->floor, known->name, partition, claim->offset);
     }
@@ -91,6 +102,9 @@ void claims_accepted(struct claims *claims, struct claimant *claimant, int topic
         claims_check_fetched(claims, claim, topic, partition);
     }
     claim->fetched = false;
+    if (claims->first_added[topic] == 0) {
+        claims->first_added[topic] = ledger_partitions_max(&claims->ledger->topics[topic]);
+    }
     row->acknowledged = offset > row->acknowledged ? offset : row->acknowledged;
     for (int i = 0; i < row->open_count; i++) {
         if (row->open[i].serial == claimant->serial || row->open[i].offset > offset) {

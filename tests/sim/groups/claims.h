@@ -8,7 +8,9 @@
  *     C1 proven claims to a partition do not overlap: it has one owner, and a fenced member commits nothing
  *     C2 a member whose leave was acknowledged commits nothing
  *     C3 within a proven claim, OffsetFetch returns the last acknowledged offset or one whose commit has no known
- *        outcome; once another member has committed, such a commit can no longer move the offset back */
+ *        outcome; once another member has committed, such a commit can no longer move the offset back
+ *     C4 a partition that was added after the group's first acknowledged commit in its topic has an offset, its start,
+ *        even before a commit of its own; a partition that was not added has none until then */
 #ifndef SIM_CLAIMS_H
 #define SIM_CLAIMS_H
 
@@ -56,6 +58,8 @@ struct claimed_partition {
 struct claims {
     struct ledger *ledger;
     unsigned serials;
+    /* The most partitions that each topic can have had at its first acknowledged commit; 0: there was none. */
+    int32_t first_added[LEDGER_TOPICS_MAX];
     struct claimed_partition partitions[LEDGER_TOPICS_MAX][LEDGER_PARTITIONS_MAX];
 };
 

@@ -363,7 +363,7 @@ static void member_sync(struct member_run *run)
 /* The leader epoch that is committed with an offset, and has to come back with it. */
 static int32_t epoch_of_offset(int64_t offset)
 {
-    return offset >= 0 ? (int32_t)(offset % INT16_MAX) : -1;
+    return offset > 0 ? (int32_t)(offset % INT16_MAX) : -1;
 }
 
 static void member_take_offsets(struct member_run *run, const struct offset_fetch_response_groups_topics *topic)

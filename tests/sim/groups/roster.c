@@ -50,13 +50,15 @@ bool roster_fenced(const struct roster *roster, unsigned member, const struct ro
 int64_t roster_floor(const struct roster *roster, int32_t partition)
 {
     const struct roster_partition *row = &roster->partitions[partition];
+    const int64_t floor = row->open < row->committed ? row->open : row->committed;
 
-    return row->open < row->committed ? row->open : row->committed;
+    return floor < 0 && roster->first_added > 0 && partition >= roster->first_added ? 0 : floor;
 }
 
 void roster_fetched(struct roster *roster, int32_t partition, int64_t floor, int64_t offset)
 {
     const struct roster_partition *row = &roster->partitions[partition];
+    const struct ledger_topic *topic = ledger_find_name(roster->ledger, ROSTER_TOPIC);
 
     roster->fetched++;
     if (roster->ledger->rot) {
@@ -65,7 +67,7 @@ void roster_fetched(struct roster *roster, int32_t partition, int64_t floor, int
     if (offset < floor) {
         sim_fail(roster->world, "the group had committed offset %" PRId64 " of %s-%d, and is told %" PRId64 " now",
                  floor, ROSTER_TOPIC, partition, offset);
-    } else if (offset > row->most) {
+    } else if (offset > row->most && !(offset == 0 && partition > 0 && topic->partitions_requested > 0)) {
         sim_fail(roster->world, "the group is told that it committed offset %" PRId64 " of %s-%d; it read to %" PRId64,
                  offset, ROSTER_TOPIC, partition, row->most);
     }
@@ -82,6 +84,9 @@ void roster_committed(struct roster *roster, int32_t partition, int32_t generati
 {
     struct roster_partition *row = &roster->partitions[partition];
 
+    if (roster->first_added == 0) {
+        roster->first_added = ledger_partitions_max(ledger_find_name(roster->ledger, ROSTER_TOPIC));
+    }
     row->committed = offset;
     row->generation = generation;
     /* What an older generation has on its way is refused by now. */

@@ -3,7 +3,8 @@
  *
  *     G1 in a generation a partition has one owner
  *     G2 an offset that a group committed is there, or a later one, whoever coordinates it now; and it is one that a
- *        member has read up to
+ *        member has read up to, or the start of an added partition. One that was added after the group's first
+ *        acknowledged commit always has an offset
  *     G3 who was fenced, because a newer generation is at work or a static member's process was replaced, commits
  *        nothing; who is no member is none
  *     G4 once nobody disturbs, all members are soon in one generation, which covers all partitions
@@ -49,6 +50,7 @@ struct roster {
     struct roster_member members[ROSTER_MEMBERS_MAX];
     struct roster_partition partitions[LEDGER_PARTITIONS_MAX];
     int32_t generation; /* newest that is at work */
+    int32_t first_added; /* the most partitions that the topic can have had at that commit; 0: there was none */
     uint64_t calm_ns;   /* since when nobody disturbs; 0: not yet */
     uint8_t owners[ROSTER_GENERATIONS_MAX][LEDGER_PARTITIONS_MAX]; /* number of the member, plus 1; 0: nobody */
     uint64_t generations;
