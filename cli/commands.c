@@ -626,8 +626,7 @@ const struct command command_table[] = {
      "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
-     "A group with auto.offset.reset=latest skips the records that reach a new partition before it does.\n"
-     "The command names the topic's groups and the remedy, also with --dry-run.",
+     "The groups and queues that read the topic start at the beginning of the new partitions.",
      topic_grow_options, topic_grow_examples, topic_grow_command},
     {"group ls", "", 0, 0, "List consumer groups and share groups", NULL, NULL, NULL, group_ls_command},
     {"group describe", "NAME...", 1, ARGUMENTS_ANY, "Show the members of groups and their assignments", NULL, NULL,

@@ -2,4 +2,4 @@
 millrace_library(cli_topic
     SOURCES grow.c topic_command.c topic_describe.c topic_health.c trim.c
         backup_download.c copy_time.c deleted_topics.c restore.c
-    LINK cli_group kafka_client tier change_preview cli_client cli_text wire base)
+    LINK tier change_preview cli_client cli_text wire base)

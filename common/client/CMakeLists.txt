@@ -7,5 +7,5 @@ millrace_library(kafka_client
         dead_letter_reader.c group_members.c lag_transactions.c lag_trend.c redrive.c
         address.c mirror_calls.c properties.c security.c
         fetch.c group_offsets.c produce_calls.c producer.c schemas_log.c
-        offset_deletion.c keys/partitioner.c keys/recent_keys.c registry_calls.c growth.c
+        offset_deletion.c keys/partitioner.c keys/recent_keys.c registry_calls.c
     LINK resolved_letters schema mirror config tls sasl rpc batch wire json env base)

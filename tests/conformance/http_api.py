@@ -90,12 +90,8 @@ def topics_are_listed_and_changed(world):
     api.refuses(409, 'TOPIC_ALREADY_EXISTS', 'POST', '/topics', {'name': 'list-101'})
     api.refuses(400, 'INVALID_REQUEST', 'POST', '/topics', {'name': 'x', 'partitons': 3})
     api.refuses(404, 'NOT_FOUND', 'DELETE', '/topics/list-101%00x')
-    world.run('group', 'seek', 'growing', 'list-101', '--to', 'beginning', '--yes')
-    await_equal('the groups that can skip records', ['growing'], lambda: api.must(
-        'POST', '/topics/list-101/partitions', {'count': 4, 'validate_only': True}).get('groups'))
-    expect_in('the remedy', 'group seek GROUP list-101 -p 1 -p 2 -p 3 --to beginning',
-              api.must('POST', '/topics/list-101/partitions', {'count': 4})['warning'])
-    world.run('group', 'delete', 'growing', '--yes')
+    api.must('POST', '/topics/list-101/partitions', {'count': 4, 'validate_only': True})
+    api.must('POST', '/topics/list-101/partitions', {'count': 4})
     expect('partitions', [0, 1, 2, 3], api.column('/topics/list-101/partitions', 'partition'))
     api.must('PATCH', '/topics/list-101/settings', {'settings': {'retention.ms': '5000'}})
     api.must('PATCH', '/nodes/1/settings', {'settings': {'log.retention.bytes': '123456789'}})

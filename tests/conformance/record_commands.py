@@ -212,24 +212,17 @@ class Records:
         expect_in('the requests after the change', 'Metadata', requests[requests.rindex('CreatePartitions'):])
         self.call('produce', 'grown', '-p', '8', text='last')
 
-    def growing_names_the_groups_that_can_skip(self):
-        def grow(count, *words):
-            return self.call('topic', 'grow', 'wider', '-p', str(count), *words)
+    def a_group_starts_at_the_beginning_of_added_partitions(self):
+        def unread(group):
+            return self.call('consume', 'wider', '--group', group, '--from', 'end', '--exit').stdout
 
         self.topic('wider', {'value': 'old'})
-        self.topic('unrelated', {'value': 'old'})
-        expect('without groups', False, 'warning' in grow(2).stderr)
         self.call('consume', 'wider', '--group', 'reports', '--exit')
-        self.call('consume', 'unrelated', '--group', 'others', '--exit')
-        expect('the groups in a dry run', ['reports'],
-               json.loads(grow(4, '--dry-run', '-o', 'json').stdout)['topics'][0]['groups'])
-        warning = grow(4).stderr
-        expect_in('the warning', 'The group reports can skip records', warning)
-        self.call('produce', 'wider', '-p', '3', text='new')
-        remedy = warning[warning.index('group seek'):].replace('GROUP', 'reports').split()
-        self.call(*remedy[:remedy.index('beginning') + 1], '--yes')
-        expect('the records after the remedy', 'new\n',
-               self.call('consume', 'wider', '--group', 'reports', '--from', 'end', '--exit').stdout)
+        self.call('topic', 'grow', 'wider', '-p', '4')
+        self.call('produce', 'wider', '-p', '3', text='deleted\nnew\n')
+        self.call('topic', 'trim', 'wider', '-p', '3', '--before', '1', '--yes')
+        expect('the records of a group that read the topic', 'new\n', unread('reports'))
+        expect('the records of a new group', '', unread('latecomers'))
 
     def follower_finds_a_new_schema(self):
         self.topic('late', {'value': binary(order('first', 1))})
@@ -503,7 +496,7 @@ def run(suite):
                          records.follower_reads_an_added_partition, records.schemas_need_the_right_to_read,
                          records.a_group_stays_at_a_record_that_it_cannot_search, records.records_keep_their_meaning,
                          records.registry, records.schema_files, records.growing_waits_for_the_nodes,
-                         records.growing_names_the_groups_that_can_skip,
+                         records.a_group_starts_at_the_beginning_of_added_partitions,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
                          records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place):

@@ -28,14 +28,6 @@ async function topicLife(tab, cluster) {
     await tab.submit("Add partitions", { "New total": "4" });
     await eventually(() => cluster.run("consume scratch -p 3 -e"));
 
-    await tab.go("topics/orders");
-    await tab.press("Add partitions");
-    await tab.fill({ "New total": "7" });
-    await tab.press("Add partitions", tab.dialog);
-    await tab.see(/fraud-check/, tab.dialog);
-    await tab.press("Cancel", tab.dialog);
-    await assert.rejects(cluster.run("consume orders -p 6 -e"));
-
     await tab.go("topics/scratch/settings");
     await tab.press("Edit retention.ms");
     await tab.submit("Save", { "retention.ms": "9007199254740993" });

@@ -1,6 +1,5 @@
 /* Topics and their partitions. */
 #include "common/base/integers.h"
-#include "common/client/growth.h"
 #include "common/config/cluster/change_preview.h"
 #include "common/mirror/mirror.h"
 #include "common/tier/backup_state.h"
@@ -243,23 +242,6 @@ void list_partitions(struct request *request)
     }
 }
 
-/* By the last survey, as far as the caller may see the groups. */
-static void find_topic_readers(struct request *request, struct topic_growth *growth)
-{
-    const struct survey *survey = request_catalog(request)->survey;
-    const struct table *groups = survey->groups;
-
-    growth->incomplete = survey->taken_ms == 0 || groups->incomplete;
-    for (size_t i = 0; i < groups->count; i++) {
-        const struct group_row *group = table_row(groups, i);
-
-        if (groups->type->passes(group, growth->topic) &&
-            acl_view_allows(request->viewer.acls, ACL_DESCRIBE, ACL_GROUP, group->id)) {
-            topic_growth_add_group(growth, group->id, group->type, request->arena);
-        }
-    }
-}
-
 void add_partitions(struct request *request)
 {
     struct create_partitions_request_topics topic = {
@@ -271,18 +253,8 @@ void add_partitions(struct request *request)
         .topics_count = 1,
         .timeout_ms = CHANGE_TIMEOUT_MS,
         .validate_only = body_flag(request, "validate_only")};
-    const struct topic_image *before = image_topic_by_name(request->loop.image, request->name);
-    struct topic_growth growth = {.topic = request->name,
-                                  .partitions_before = before != NULL ? topic_image_partition_count(before) : 0,
-                                  .partitions_after = topic.count};
 
     (void)request_change(request, &(struct api_call){API_CREATE_PARTITIONS, 3, true, &body, growth_outcome},
                          body.validate_only);
-    if (!request->failed) {
-        find_topic_readers(request, &growth);
-        json_begin_object(request->json);
-        json_member_bool(request->json, "ok", true);
-        topic_growth_json(&growth, request->arena, request->json);
-        json_end_object(request->json);
-    }
+    respond_done(request);
 }

@@ -43,17 +43,9 @@ const tabsOf = ({ backup }: Detail) =>
 const refusal = (detail: Detail, operation: Operation) => aclRefusal(detail.operations, operation, "this topic");
 
 function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
-    // The remedy must come first, so a warning is shown instead of the change, which the next submission makes.
-    const [warning, warn] = useState<string>();
     const add = async (value: FormValue) => {
         const body: BodyOf<"post", "/topics/{topic}/partitions"> = { count: Number(value("count")) };
-        const path = { topic: topic.name };
-        if (!warning) {
-            const check = { ...body, validate_only: true };
-            const preview = await send("post", "/topics/{topic}/partitions", { path, body: check });
-            if (preview.warning) return void warn(preview.warning);
-        }
-        await send("post", "/topics/{topic}/partitions", { path, body });
+        await send("post", "/topics/{topic}/partitions", { path: { topic: topic.name }, body });
         return `${topic.name} now has ${plural(body.count, "partition")}.`;
     };
     return (
@@ -70,7 +62,6 @@ function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
                 required
                 hint={`It has ${plural(topic.partitions, "partition")} now.`}
             />
-            {warning && <Notice tone="warn">{warning}</Notice>}
         </FormDialog>
     );
 }
