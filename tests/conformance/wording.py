@@ -43,7 +43,13 @@ def changes_say_what_they_delete(world):
     expect('a declined change', (1, True), (code, 'Continue?' in said))
     expect('the value after it', '-1', preview('retention.ms=7')['changes'][0]['old_value'])
     code, output, said = attempt(world, 'config unset topic aged retention.ms')
-    expect('a script is not asked', (0, ''), (code, output))
+    expect('a script without --yes', (1, '', True), (code, output, 'add --yes' in said))
+    for line in ('topic set aged retention.ms=7', 'config set topic aged cleanup.policy=compact',
+                 'config set cluster log.retention.ms=7', 'config set node 1 log.retention.bytes=1'):
+        expect(line, 1, attempt(world, line)[0])
+    expect('the value after them', '-1', preview('retention.ms=7')['changes'][0]['old_value'])
+    code, output, said = attempt(world, 'config unset topic aged retention.ms --yes')
+    expect('a script with --yes', (0, ''), (code, output))
     expect_in('both values', 'retention.ms: no limit -> 7 days (default)', said)
     expect('an accepted change', 0, attempt(world, 'topic set aged retention.ms=7', answer='y')[0])
     wait_until('its value', HANG_SECONDS, lambda: preview('retention.ms=1d')['changes'][0]['old_value'] == '7')
