@@ -264,7 +264,7 @@ def doctor_finds_the_settings_that_a_mirror_has_pinned(stack):
     # Up to 0.7.0, every mirror had these keys as its own.
     defaults = {row['key']: row['value'] for row in target.result('config get topic orders --all')['configs']}
     target.run('topic set orders --yes ' + ' '.join(f'{key}={defaults[key]}' for key in COPIED_CONFIGS))
-    target.run('config set cluster log.retention.ms=30d')
+    target.run('config set cluster log.retention.ms=30d --yes')
     wait_until('the outdated retention', HANG_SECONDS, lambda: 'retention.ms=604800000' in ''.join(advice()))
     target.run('config unset' + advice()[0].split('config unset')[1])
     await_equal('the advice', [], advice)
@@ -911,7 +911,7 @@ def replicas_defaults_and_tiers_are_kept_or_named(stack):
     small.refuses('mirror check old', 'config set cluster log.retention.ms=2592000000')
     small.run('config set cluster log.retention.ms=-1')
     small.refuses('mirror check old', 'other topics here at risk')
-    small.run('config set cluster log.retention.ms=2592000000')
+    small.run('config set cluster log.retention.ms=2592000000 --yes')
     small.refuses('mirror check old', 'factor is 2 at the source and 1 here')
     small.refuses('mirror add old history --replicas 2', 'nodes that take replicas is 1')
     small.run('mirror add old history --replicas 0', code=2)
@@ -953,7 +953,7 @@ def a_link_has_the_rights_of_its_owner(stack):
     await_equal('the copied offset', [4], lambda: target.committed('billing'))
 
     source.run('topic grow orders --partitions 2')
-    source.run('config set topic orders retention.ms=123456789')
+    source.run('config set topic orders retention.ms=123456789 --yes')
     for operation in ('Alter', 'AlterConfigs'):
         target.await_remark(f'needs {operation} on')
         target.run(f'acl add mover {operation} topic:orders')

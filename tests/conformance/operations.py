@@ -199,7 +199,7 @@ def bundle_has_no_planted_secret(cluster):
     cluster.set_password('other', 'other-planted')
     cluster.accepts('name-planted', 'wrong-planted')
     cluster.run('config', 'set', 'cluster', 'ssl.keystore.password=dynamic-planted')
-    expect('exit code', 0, cluster.run('topic', 'set', 'skewed', 'retention.ms=7654321').returncode)
+    expect('exit code', 0, cluster.run('topic', 'set', 'skewed', 'retention.ms=7654321', '--yes').returncode)
     wait_until('the setting', HANG_SECONDS, lambda: '7654321' in cluster.run('config', 'get', 'topic', 'skewed').stdout)
     path = cluster.path('bundle.jsonl')
     summary = parsed(cluster.with_controller('bundle', '-f', path, '-o', 'json', '--timeout', str(HANG_SECONDS)))

@@ -52,7 +52,7 @@ def create(suite, label, *words):
 
 def set_topic(cluster, topic, key, value):
     """Returns when all nodes have the value."""
-    millrace(cluster, 'topic', 'set', topic, f'{key}={value}')
+    millrace(cluster, 'topic', 'set', topic, f'{key}={value}', '--yes')
     for node in cluster.bootstrap.split(','):
         wait_until(f'{key}={value}', HANG_SECONDS, lambda node=node: re.search(f'^{key} .* {value}$', command(
             [MILLRACE, '-b', node, 'config', 'get', 'topic', topic], HANG_SECONDS), re.MULTILINE))

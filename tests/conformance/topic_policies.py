@@ -69,7 +69,7 @@ def violations_are_refused(suite):
 
 def older_topics_may_improve(suite):
     check(suite, 'topic set OldTAG segment.ms=1d')
-    check(suite, 'topic set OldTAG retention.ms=60d')
+    check(suite, 'topic set OldTAG retention.ms=60d --yes')
     check(suite, 'topic set OldTAG retention.ms=61d', 'retention.ms<=30d')
     check(suite, 'topic grow OldTAG --partitions 2')
     with wire.Connection(suite.cluster.bootstrap.split(',')[0]) as connection:

@@ -71,7 +71,7 @@ def mistyped_retention(team):
 
     def undo():
         ended_ms = int(time.time() * 1000)  # RECORDS is no guide, because an earlier mistake may have just lowered it
-        primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms')
+        primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms', '--yes')
         expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', ended_ms, '--as', RESTORED),
                         lambda number, record: record.offset < starts[number] and record.stamp < made)
         await_equal('the retention of the standby', False,
