@@ -5,9 +5,11 @@
 
 #define MOUNTS "/proc/self/mounts"
 #define BITNAMI_DATA "/bitnami/kafka/data"
+/* An engine mounts an anonymous volume at the image's CONTAINER_DATA even inside a volume at this path. */
+#define CONTAINER_DATA_PARENT "/var/lib/kafka"
 #define BITNAMI_CLUSTER_ID "KAFKA_KRAFT_CLUSTER_ID"
 
-/* The mount points at which compose files keep the data of bitnami/kafka and apache/kafka. */
+/* The mount points at which compose files keep the data of Bitnami's, Apache's and Confluent's images. */
 static const struct foreign_volume {
     const char *mount_point;
     const char *directory;
@@ -17,6 +19,7 @@ static const struct foreign_volume {
     {"/bitnami", BITNAMI_DATA},
     {"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"},
     {"/tmp/kafka-logs", "/tmp/kafka-logs"},
+    {CONTAINER_DATA_PARENT, CONTAINER_DATA_PARENT "/millrace"},
 };
 
 struct container {
@@ -95,8 +98,11 @@ static const char *choose_directory(const struct container *container)
             continue;
         }
         if (stored_cluster_id(container, STRING(CONTAINER_DATA)).data != NULL) {
-            server_settings_note(settings, arena_format(settings->arena, "the volume at %s is not used, because "
-                                                        CONTAINER_DATA " already holds data", volume->mount_point));
+            /* note_unprotected tells whether the data is on a volume at the parent. */
+            if (strcmp(volume->mount_point, CONTAINER_DATA_PARENT) != 0) {
+                server_settings_note(settings, arena_format(settings->arena, "the volume at %s is not used, because "
+                                                            CONTAINER_DATA " already holds data", volume->mount_point));
+            }
             return CONTAINER_DATA;
         }
         server_settings_note(settings, arena_format(settings->arena, "the data is in %s, on the volume at %s",
@@ -135,9 +141,8 @@ static void note_unprotected(const struct container *container, const char *dire
             server_settings_note(settings, arena_format(settings->arena, "%.*s is not on a volume: its data is lost "
                                                         "when the container is removed", STRING_ARGS(directory)));
         }
-        /* An engine mounts an anonymous volume at the image's CONTAINER_DATA, even inside another volume. */
         if (string_is(directory, CONTAINER_DATA) && is_mount_point(container, directory) &&
-            is_mount_point(container, STRING("/var/lib/kafka"))) {
+            is_mount_point(container, STRING(CONTAINER_DATA_PARENT))) {
             server_settings_note(settings, STRING("the data is not on the volume at /var/lib/kafka, but on the one "
                                                   "at " CONTAINER_DATA ": mount your volume there"));
         }

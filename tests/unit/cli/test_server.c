@@ -337,6 +337,7 @@ static void the_volume_of_another_image_gets_the_data(void **state)
         {IMAGE_MOUNTS MOUNT("/bitnami"), "/bitnami/kafka/data"},
         {IMAGE_MOUNTS MOUNT("/bitnami/kafka"), "/bitnami/kafka/data"},
         {IMAGE_MOUNTS MOUNT("/tmp/kafka-logs"), "/tmp/kafka-logs"},
+        {IMAGE_MOUNTS MOUNT("/var/lib/kafka"), "/var/lib/kafka/millrace"},
         {IMAGE_MOUNTS MOUNT("/bitnami/kafka/config") MOUNT("/tmp"), "/var/lib/kafka/data"},
         {NULL, "/var/lib/kafka/data"},
     };
@@ -358,6 +359,10 @@ static void existing_data_keeps_its_directory_and_cluster_id(void **state)
     assert_setting(state, SERVER_NODE, "cluster.id", STORED_ID);
     assert_note(state, "the volume at /bitnami/kafka is not used");
     assert_note(state, "ignored KAFKA_KRAFT_CLUSTER_ID");
+    machine.mounts = MOUNT("/") MOUNT("/var/lib/kafka");
+    assert_true(DIVIDE(true, "PATH=/bin"));
+    assert_setting(state, SERVER_NODE, "log.dir", "/var/lib/kafka/data");
+    assert_note(state, NULL);
 }
 
 static void data_outside_the_volumes_is_reported(void **state)
@@ -369,7 +374,7 @@ static void data_outside_the_volumes_is_reported(void **state)
     assert_true(DIVIDE(true, "KAFKA_METADATA_LOG_DIR=/tmp/metadata"));
     assert_note(state, "/tmp/metadata is not on a volume");
     machine.mounts = IMAGE_MOUNTS MOUNT("/var/lib/kafka");
-    assert_true(DIVIDE(true, "PATH=/bin"));
+    assert_true(DIVIDE(true, "KAFKA_LOG_DIRS=/var/lib/kafka/data"));
     assert_note(state, "not on the volume at /var/lib/kafka,");
 }
 
