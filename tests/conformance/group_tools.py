@@ -115,7 +115,7 @@ class GroupTools(Tools):
         expect_in('a good one', 'valid', self.group('--validate-regex', 'a.*b'))
 
     def log_of_the_groups(self):
-        """Every record is of a kind that Kafka knows, in segments that were compacted, too."""
+        """Kafka knows every record but our baselines, which it skips. That holds in compacted segments, too."""
         files = [path for folder in self.cluster.data
                  for path in glob.glob(os.path.join(folder, '__consumer_offsets-*', '*.log')) if os.path.getsize(path)]
         kept = tempfile.mkdtemp(prefix='segments-', dir=BUILD)
@@ -134,6 +134,7 @@ class GroupTools(Tools):
         if code != 0:
             raise Failure(f'the tool ended with {code}: {output[-2000:]}')
         expect_in('commits', '"type":"1"', output)
+        output = re.sub(r'Unknown record type 10000 at offset \d+, skipping', '', output)
         wrong = re.findall(r'(?im)^.*(?:exception|unknown|could not|corrupt|isvalid: false).*$', output)
         expect('complaints', [], wrong[:3])
         print(f'    {len(files)} segments, {output.count("payload")} records')

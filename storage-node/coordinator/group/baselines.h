@@ -15,7 +15,7 @@
 #include "common/metadata/image.h"
 #include "storage-node/coordinator/group/group_offsets.h"
 
-#include "wire/group_records.h"
+#include "wire/baselines.h"
 
 /* The record type: the int16 at the start of a key. It is far above Kafka's, whose tools skip unknown types. */
 #define GROUP_RECORD_BASELINE 10000
