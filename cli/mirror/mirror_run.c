@@ -2,6 +2,7 @@
 #include "cli/mirror/mirror_run.h"
 
 #include "cli/client/cluster.h"
+#include "common/mirror/cutover.h"
 #include "common/wire/error.h"
 
 #define REFUSALS_SHOWN 10
@@ -145,6 +146,7 @@ bool mirror_load_topics(struct mirror_run *run, bool live)
         }
     }
     view->topic_count = kept;
+    run->left_out = run->promotes && run->pattern_count == 0 ? mirror_leave_out_deleted(view) : 0;
     for (size_t i = 0; i < view->link_count; i++) {
         mirror_differences_narrow(&view->links[i].differences, run->patterns, run->pattern_count);
     }

@@ -17,6 +17,8 @@ struct mirror_run {
     struct string link;              /* null: the command line names none */
     struct mirror_pattern *patterns; /* the arguments after the link */
     int32_t pattern_count;
+    bool promotes;                    /* without patterns, mirror_load_topics then leaves out deleted topics, ... */
+    size_t left_out;                  /* ... and counts them here */
     struct mirror_status_call status; /* of the last mirror_load, which frees the one before */
     struct reply task;                /* of the last mirror_run_task, likewise */
     struct mirror_task_result result;

@@ -249,8 +249,13 @@ static int promote_mirrors(struct mirror_run *run)
     const uint32_t timeout_ms =
         arguments_global(&run->cli->arguments, "timeout") != NULL ? run->cli->timeout_ms : PROMOTE_DEFAULT_MS;
 
+    run->promotes = true;
     if (!mirror_load_topics(run, true)) {
         return EXIT_FAILED;
+    }
+    if (run->left_out > 0) {
+        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use them too: "
+                 "millrace mirror failover %s", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
     }
     if (run->status.view.topic_count == 0) {
         cli_error("cannot promote link %s: it has no mirror", run->link.data);

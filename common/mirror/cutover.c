@@ -3,6 +3,19 @@
 
 #include "common/base/assert.h"
 
+size_t mirror_leave_out_deleted(struct mirror_view *view)
+{
+    const size_t count = view->topic_count;
+
+    view->topic_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (view->topics[i].figures.verdict != MIRROR_VERDICT_DELETED) {
+            view->topics[view->topic_count++] = view->topics[i];
+        }
+    }
+    return count - view->topic_count;
+}
+
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena)
 {

@@ -577,19 +577,24 @@ def a_stopped_partition_says_what_to_do(stack):
 
 
 def a_failover_takes_the_mirrors_of_deleted_topics_too(stack):
-    source, target = linked_pair(stack, 'orders', 'retired')
+    """A promotion skips them."""
+    source, target = linked_pair(stack, 'orders', 'retired', 'bills', 'gone')
+    target.link('drill', source.port)
     target.run('mirror add old orders retired')
-    for topic in ('orders', 'retired'):
+    target.run('mirror add drill bills gone')
+    for topic in ('orders', 'retired', 'bills', 'gone'):
         target.await_copy(source, topic)
-    source.run('topic delete retired --yes')
-    await_equal('verdicts', {'orders': 'caught_up', 'retired': 'deleted'}, lambda: target.states('verdict'))
-    target.refuses('mirror promote old --yes', 'delete the mirror if that is intended')
+    source.run('topic delete retired gone --yes')
+    await_equal('verdicts', {'orders': 'caught_up', 'retired': 'deleted', 'bills': 'caught_up', 'gone': 'deleted'},
+                lambda: target.states('verdict'))
+    target.refuses('mirror promote drill --yes', 'the source has deleted 1 topic', code=0)
     source.run('dev down')
     target.run('mirror pause old')
     expect('the resumed mirrors', ['orders', 'copying', '0', 'retired', 'deleted', '0'],
            target.run('mirror resume old').stdout.split()[3:])
     target.refuses('mirror failover old --yes', 'the source no longer has 1 of these topics', code=0)
-    expect('states', {'orders': 'promoted', 'retired': 'promoted'}, target.states())
+    expect('states', {'orders': 'promoted', 'retired': 'promoted', 'bills': 'promoted', 'gone': 'copying'},
+           target.states())
 
 
 def a_source_that_returns_empty_stops_its_mirrors(stack):

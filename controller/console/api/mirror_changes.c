@@ -64,7 +64,8 @@ static bool select_for_change(struct request *request, enum mirror_operation ope
 {
     const bool live = operation == MIRROR_FAILOVER;
 
-    *selection = (struct mirror_selection){.topic = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL)};
+    *selection = (struct mirror_selection){.topic = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL),
+                                           .promotes = operation == MIRROR_PROMOTE};
     if (selection->topic.data != NULL && selection->topic.size == 0) {
         (void)request_invalid(request, "topic must not be empty; leave it out to change the whole link.");
     }
@@ -187,7 +188,7 @@ static bool matches_source(struct request *request, struct mirror_selection *sel
 static bool await_promotion(struct request *request, const struct mirror_selection *selection, int64_t timeout_ms)
 {
     const int64_t deadline_ms = clock_now_ms() + timeout_ms + PROMOTION_GRACE_MS;
-    struct mirror_selection now = {.topic = selection->topic};
+    struct mirror_selection now = {.topic = selection->topic, .promotes = true};
     enum mirror_promotion promotion = MIRROR_PROMOTION_RUNNING;
 
     while (promotion == MIRROR_PROMOTION_RUNNING && clock_now_ms() < deadline_ms &&

@@ -55,6 +55,8 @@ bool request_mirrors(struct request *request, bool live, struct mirror_selection
     if (!mirror_view_build(&stored, nodes, nodes != NULL ? image_broker_count(request->loop.image) : 0, request->arena,
                            &selection->view)) {
         (void)request_fail(request, 503, "UNAVAILABLE", "The status of the mirrors is too large.");
+    } else if (query.topic.size == 0 && selection->promotes) {
+        (void)mirror_leave_out_deleted(&selection->view);
     } else if (query.topic.size > 0 && stored.links_count > 0) {
         mirror_differences_narrow(&selection->view.links[0].differences, &(struct mirror_pattern){.text = query.topic},
                                   1);
