@@ -87,5 +87,5 @@ def run(suite):
                 suite.test('new topics, partitions, configs and ACLs follow', changes_have_followed, pair)
             suite.test('running clients continue at a new address', mirror_redirect.redirect, pair)
         kafka.grow(mirror_walk.REPLICAS)
-        with Pair(kafka, settings, mirror_walk.INSTALLED_DEFAULTS) as pair:
+        with Pair(kafka, settings, defaults=()) as pair:
             suite.test('the commands of docs/migration.md move running applications', mirror_walk.walk, pair)

@@ -20,7 +20,6 @@ from suite import HANG_SECONDS, HERE, ROOT, Failure, command, expect, expect_in
 
 PARTITIONS = 2
 REPLICAS = 3
-INSTALLED_DEFAULTS = ('default.replication.factor=1', 'min.insync.replicas=1')  # `dev up` raises them
 RATE = 100  # records per second of each producer
 MEMBERS = (('java', 'range'), ('java', 'consumer'), ('librdkafka', 'range'), ('librdkafka', 'consumer'))
 # The page's patterns cover these topics, and the internal topics of the Streams application.
@@ -161,7 +160,7 @@ def check_safety(pair):
         for name in ('min.insync.replicas', 'retention.ms'):
             expect(f'{name} of {topic}', source.config(topic, name), target.config(topic, name))
     target.configure(PAYMENTS, {})  # as a tool does that manages topics
-    await_equal('min.insync.replicas without settings', '1', lambda: target.config(PAYMENTS, 'min.insync.replicas'))
+    await_equal('min.insync.replicas without settings', '2', lambda: target.config(PAYMENTS, 'min.insync.replicas'))
     expect('retention.ms without settings', str(RETENTION_MS), target.config(PAYMENTS, 'retention.ms'))
 
 

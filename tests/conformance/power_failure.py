@@ -117,7 +117,7 @@ def count_missing(found, batches):
 
 def fail_power(cluster):
     """Returns the topic's id, and what each partition has acknowledged."""
-    topic_id = topics.create(cluster, TOPIC, PARTITIONS, REPLICAS, {'min.insync.replicas': '2'})
+    topic_id = topics.create(cluster, TOPIC, PARTITIONS, REPLICAS)
     servers = [member['pid'] for member in json.loads(cluster.dev('status', '-o', 'json'))['members']]
     acknowledged = [{} for _ in range(PARTITIONS)]
     producers = [threading.Thread(target=produce, daemon=True,

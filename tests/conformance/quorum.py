@@ -39,8 +39,7 @@ class Controller:
         with open(self.config, 'w', encoding='utf-8') as file:
             file.write(f'process.roles=controller\nnode.id={number}\nlisteners=CONTROLLER://{self.address}\n'
                        f'controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={bootstrap}\n'
-                       f'metadata.log.dir={self.directory}\ncluster.id={cluster_id}\nhttp.port=0\n'
-                       'default.replication.factor=3\nmin.insync.replicas=2\n')
+                       f'metadata.log.dir={self.directory}\ncluster.id={cluster_id}\nhttp.port=0\n')
 
     def start(self):
         with open(self.directory + '.log', 'a', encoding='utf-8') as log:

@@ -79,7 +79,7 @@ class BackedUp(Undelete):
 
     def launch(self, *words):
         settings = [f'--set=remote.storage.s3.endpoint=http://127.0.0.1:{self.bucket.server_port}',
-                    '--set=log.remote.backup.enable=true', '--set=offsets.topic.num.partitions=2',
+                    '--set=offsets.topic.num.partitions=2',
                     '--set=share.coordinator.state.topic.num.partitions=1', '--set=remote.upload.interval.ms=3600000',
                     '--set=remote.backup.topic.interval.ms=3600000', '--set=auto.create.topics.enable=true']
         for option, key in (('--set', 'node'), ('--set-controller', 'controller')):

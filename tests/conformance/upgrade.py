@@ -21,7 +21,7 @@ from cluster import MILLRACE, UP_SECONDS, wait_until
 from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
-PREVIOUS_RELEASE = 'dbe34466'  # 0.7.0
+PREVIOUS_RELEASE = 'e1c686be'  # 0.8.0
 RELEASE_6 = 'fbd4d09c'
 QUICK_BUILD = ('-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
 RELEASE_2 = '5edbf29'
@@ -196,7 +196,7 @@ class FromPrevious(LoadedCluster):
 
 class FromRelease6(FromPrevious):
     STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
-    FEATURES = ('millrace.store.version',)
+    FEATURES = ('millrace.store.version', 'millrace.defaults.version')
     NEW = (('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored'),)
 
     def find_release(self):

@@ -424,10 +424,9 @@ def keeps_the_nodes_of_a_servers_profile_current():
         server.wait()
 
 
-def lowers_the_replication_factor_to_the_number_of_nodes():
-    for count, factor in ((1, 1), (2, 2), (4, 3)):
-        arguments = pod_templates({"nodes": {"replicas": count}})["kafka-controller"]["spec"]["containers"][0]["args"]
-        assert f"--set=default.replication.factor={factor}" in arguments
+def leaves_replication_to_the_servers():
+    arguments = pod_templates({"nodes": {"replicas": 1}})["kafka-controller"]["spec"]["containers"][0]["args"]
+    assert not [word for word in arguments if "replication.factor" in word or "min.insync.replicas" in word]
 
 
 def separates_the_machines_of_all_zones():
@@ -605,7 +604,7 @@ test_all = as_steps(host, [
     frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
     guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order,
     names_the_cluster_in_a_way_that_older_images_ignore, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
-    lowers_the_replication_factor_to_the_number_of_nodes, separates_the_machines_of_all_zones,
+    leaves_replication_to_the_servers, separates_the_machines_of_all_zones,
     has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
     mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,
     stops_at_an_unreachable_pod_and_rolls_it_back, keeps_a_pod_that_has_worked_while_the_change_does_not,

@@ -120,8 +120,7 @@ class Client(Ledger):
 
     def create(self, configs, partitions=1, replicas=(VICTIM, 1, 2)):
         """`configs`: by topic."""
-        common = {'segment.ms': SEGMENT_MS, 'index.interval.bytes': 1000, 'min.insync.replicas': min(2, len(replicas)),
-                  'message.timestamp.after.max.ms': 1 << 40}
+        common = {'segment.ms': SEGMENT_MS, 'index.interval.bytes': 1000, 'message.timestamp.after.max.ms': 1 << 40}
         with wire.Connection(self.cluster.nodes[0].address, HANG_SECONDS) as connection:
             answer = connection.ask('CreateTopics', timeout_ms=HANG_SECONDS * 1000, topics=[{
                 'name': name, 'num_partitions': -1, 'replication_factor': -1,

@@ -95,7 +95,7 @@ class Faults:
 
     def start(self):
         self.cluster.start()
-        topics.create(self.cluster, TOPIC, PARTITIONS, 3, {'min.insync.replicas': '2'})
+        topics.create(self.cluster, TOPIC, PARTITIONS, 3)
         self.clients = start_readers(self.cluster, self.suite.directory)
         for left in glob.glob(os.path.join(BUILD, f'acks-{TOPIC}-*')):
             os.unlink(left)

@@ -64,7 +64,7 @@ def moves_between_directories(suite):
     tools = ToolRunner()
     try:
         cluster.start()
-        load = Load(cluster, 'moved', PARTITIONS, {'min.insync.replicas': '2'}, replicas=3).start()
+        load = Load(cluster, 'moved', PARTITIONS, {}, replicas=3).start()
         load.progress()
         for turn in range(ROUNDS):
             move_all(cluster, tools, ('one', 'two')[turn % 2])

@@ -41,7 +41,7 @@ def who_lost_records_does_not_lead(suite):
     cluster = Cluster(suite, 'lost-records', nodes=3)
     try:
         cluster.start()
-        load = Load(cluster, 'lost', HARMS, {'min.insync.replicas': '2'}, replicas=3).start()
+        load = Load(cluster, 'lost', HARMS, {}, replicas=3).start()
         load.progress()
         wait_until('records', HANG_SECONDS, lambda: all(len(line.offsets) > 50 for line in load.lines))
         load.stop()

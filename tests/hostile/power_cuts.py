@@ -40,8 +40,7 @@ class Machines:
             self.disks.append(PowerDisk(suite.memory, f'{name}-disk-{number}', kind))
             cleanup.callback(self.disks[-1].remove)
         self.all = range(len(kinds))
-        self.cluster = Cluster(suite, name, len(kinds), len(kinds),
-                               NODE_SETTINGS | {'min.insync.replicas': min(2, len(kinds))}, CONTROLLER_SETTINGS)
+        self.cluster = Cluster(suite, name, len(kinds), len(kinds), NODE_SETTINGS, CONTROLLER_SETTINGS)
         cleanup.callback(self.kill, self.all)
         for number, disk in enumerate(self.disks):
             controller, node = self.servers([number])

@@ -11,7 +11,7 @@ PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk', 'verdicts'
          'moves': 'moves', 'stop': 'slow_stop', 'silent': 'silent_node',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
          'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts',
-         'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place'}
+         'damage': 'damage', 'files': 'operator_files', 'kafka': 'in_kafkas_place', 'plain': 'no_settings'}
 # Every share includes these, which guard against faults that only real processes have shown.
 ALWAYS = ('stop', 'kafka')
 # The steps that make a server exit with an error.

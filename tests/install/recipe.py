@@ -252,9 +252,9 @@ def a_backup_that_is_only_configured_fails() -> None:
     with local_cluster("--controllers=1", "--nodes=1", "--store", store, "--set=remote.backup.topic.interval.ms=400"):
         HOST.millrace("topic", "create", "tiered", "--config", "remote.storage.enable=true",
                       "--config", "remote.copy.lag.ms=60000", "--config", "remote.copy.lag.bytes=0")  # no delay
-        HOST.millrace("topic", "create", "copied", "--config", "remote.backup.enable=true")
+        HOST.millrace("topic", "create", "copied", "--config", "remote.backup.retention.ms=0")
         wait_for("too brief a retention", lambda: doctor()["error"].get("topic_backup") == "topic copied;", 0.5)
-        HOST.millrace("config", "set", "cluster", "remote.backup.retention.ms=1d")
+        HOST.millrace("config", "unset", "topic", "copied", "remote.backup.retention.ms")
         wait_for("backups", lambda: {"backup", "topic_backup"} <= set(doctor()["ok"]), 0.5)
         assert unconfirmed_backups() == [0, 0]
         os.rename(store, f"{store}.unmounted")

@@ -34,6 +34,7 @@ def upgrade(team):
         with team.prometheus.no_page():
             roll(team, site, team.shuffled(site.controller_servers) + team.shuffled(site.nodes), stop)
         site.run('upgrade')
+        site.run('config', 'unset', 'cluster', 'min.insync.replicas')  # the first controller took it from its file
         team.verify()
 
 
@@ -279,9 +280,7 @@ def failover(team):
 
 
 def new_topics(team):
-    """Backups become the default. Then a topic, a queue and an automatically created topic get a record each."""
-    for site in team.sites:
-        site.run('config', 'set', 'cluster', 'log.remote.backup.enable=true')
+    """A topic, a queue and an automatically created topic get a record each."""
     topic, queue, automatic = names = [f'later-{len(team.later_topics) + number}' for number in range(3)]
     team.primary.run('topic', 'create', topic)
     team.primary.run('queue', 'create', queue)

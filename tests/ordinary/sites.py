@@ -14,9 +14,10 @@ from processes import BIN, Cluster
 from stores import clean_environment
 from suite import HANG_SECONDS, Failure, command
 
-# Periodic work happens at least once a minute. Replication and failover keep their defaults.
-SHARED_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2, 'remote.backup.interval.ms': 60_000,
-                   'remote.backup.topic.interval.ms': 60_000}
+# Periodic work happens at least once a minute. Replication, failover and what is backed up keep their defaults.
+SHARED_SETTINGS = {'remote.backup.interval.ms': 60_000, 'remote.backup.topic.interval.ms': 60_000}
+# The chart of the previous release sets these, and the present one does not.
+PREVIOUS_SETTINGS = {'default.replication.factor': 3, 'min.insync.replicas': 2}
 NODE_SETTINGS = {'num.loops': 2, 'log.roll.ms': 20_000, 'log.wal.file.bytes': 4 << 20,
                  'log.retention.check.interval.ms': 5000,
                  'offsets.topic.num.partitions': 3, 'transaction.state.log.num.partitions': 2,
@@ -38,7 +39,7 @@ class Site(Cluster):
     def __init__(self, suite, name, store, programs=BIN):
         self.name, self.id = name, name.ljust(22, 'A')
         self.links = pathlib.Path(suite.directory, name, 'links')
-        shared = SHARED_SETTINGS | store.settings | {'cluster.id': self.id}
+        shared = SHARED_SETTINGS | store.settings | {'cluster.id': self.id, 'cluster.name': name}
         super().__init__(suite, name, 3, 3, shared | NODE_SETTINGS | {'mirror.links.dir': self.links},
                          shared | CONTROLLER_SETTINGS)
         self.links.mkdir()
@@ -56,9 +57,11 @@ class Site(Cluster):
         self.millrace = os.path.join(programs, 'millrace')
         for machine in self.machines:
             machine.install(programs)
-        if programs == BIN:  # the previous release refuses the key
-            for server in self.servers:
-                server.settings['cluster.name'] = self.name
+        for server in self.servers:
+            for key in PREVIOUS_SETTINGS:
+                server.settings.pop(key, None)
+            if programs != BIN:
+                server.settings.update(PREVIOUS_SETTINGS)
 
     def boot(self):
         for machine in self.machines:

@@ -22,7 +22,7 @@ class Topic:
         self.settings = {'bootstrap.servers': cluster.bootstrap, 'log_level': 2, 'reconnect.backoff.max.ms': 500}
         self.admin = AdminClient(self.settings)
         wait_until('all nodes', HANG_SECONDS, lambda: sorted(self.metadata().brokers) == NODES)
-        self.admin.create_topics([NewTopic(name, PARTITIONS, 3, config={'min.insync.replicas': '2'})])[name].result()
+        self.admin.create_topics([NewTopic(name, PARTITIONS)])[name].result()
         self.await_in_sync()
 
     def metadata(self):
