@@ -26,6 +26,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct agreed_time;
 struct env;
 struct disk;
 struct disk_queue;
@@ -136,6 +137,7 @@ struct env {
     struct env_timer step_timer;
     uint64_t stepped_ns; /* the turn in which the last one ran, or something began that goes on in steps */
     struct disk_queue *disk_queues[ENV_DRIVES_MAX + 1]; /* owned; by drive */
+    const struct agreed_time *agreed_time; /* borrowed from the storage node on this loop; else NULL */
 };
 
 /* For implementations: sets up what both share. `deinit` expects no timers or hooks of interest. */
@@ -173,8 +175,8 @@ static inline struct env_stall env_longest_stall(struct env *env)
     return env->ops->longest_stall != NULL ? env->ops->longest_stall(env) : (struct env_stall){0};
 }
 
-/* Wall clock in milliseconds since 1970: record timestamps and retention, nothing else. It may jump from one turn to
- * the next. */
+/* Wall clock in milliseconds since 1970: for timestamps. It may jump from one turn to the next, and be wrong, so data
+ * expires by env/agreed_time.h instead. */
 static inline int64_t env_wall_ms(struct env *env)
 {
     const int64_t now_ms = env->ops->wall_ms(env);

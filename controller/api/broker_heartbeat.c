@@ -32,6 +32,20 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
     }
 }
 
+static void compare_clocks(struct machine *machine, const struct image *image,
+                           const struct broker_heartbeat_request *body, struct broker_heartbeat_response *response)
+{
+    const struct clock_report report = {.node_id = body->broker_id,
+                                        .node_ms = body->wall_ms,
+                                        .controller_ms = env_wall_ms(machine->env),
+                                        .monotonic_ms = (int64_t)(env_now_ns(machine->env) / NS_PER_MS)};
+    const struct time_range range =
+        body->brief ? (struct time_range){0} : cluster_clocks_compare(&machine->clocks, image, &report);
+
+    response->earliest_ms = range.earliest_ms;
+    response->latest_ms = range.latest_ms;
+}
+
 /* A heartbeat that has changed something else leaves its strays to the next one. */
 static void adopt_strays(struct machine *machine, const struct decision *decision,
                          const struct broker_heartbeat_request *body)
@@ -81,6 +95,7 @@ void api_decide_heartbeat(const struct decision *decision, struct rpc_request *r
         }
         adopt_strays(machine, decision, body);
         note_disks(machine, decision, body);
+        compare_clocks(machine, decision->image, body, response);
         if (!body->brief) {
             machine_names_refresh(machine);
         }

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/rpc/client/channel.h"
 #include "common/rpc/server/apis/api_versions.h"
@@ -648,6 +649,9 @@ static void link_heard(struct rpc_call *call)
         link->alone_ns = 0;
         link->heard_ns = env_now_ns(link->env);
         rpc_channel_reset_backoff(&link->control);
+        if (link->options.agreed_time != NULL) {
+            agreed_time_report(link->options.agreed_time, link->env, response.earliest_ms, response.latest_ms);
+        }
         if (link->handler->heard != NULL) {
             link->handler->heard(link->context, &response);
         }
@@ -693,6 +697,7 @@ static void link_heartbeat(struct controller_link *link)
     request.probes = link->options.probes;
     request.suspects_max = LINK_SUSPECTS_MAX;
     request.brief = link->brief;
+    request.wall_ms = link->brief ? -1 : env_wall_ms(link->env);
     request.silent_nodes = silent;
     request.silent_nodes_count = link_probe_suspects(link, silent);
     request.want_shut_down = link->want_stop;

@@ -66,6 +66,7 @@ struct controller_link_options {
     uint32_t partitions_at_once; /* for metadata_fetcher_create */
     const struct rpc_feature *features;
     size_t feature_count;
+    struct agreed_time *agreed_time; /* receives the time that the heartbeat responses report; may be NULL */
 };
 
 struct controller_link_handler {
