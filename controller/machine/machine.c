@@ -352,6 +352,7 @@ static void machine_free(struct machine *machine)
     image_unref(machine->image);
     image_unref(machine->offered);
     image_unref(machine->ahead);
+    cluster_clocks_deinit(&machine->clocks);
     memory_free(machine);
 }
 

@@ -23,6 +23,7 @@
 #include "common/metadata/image.h"
 #include "common/metadata/records.h"
 #include "common/sasl/scram.h"
+#include "controller/machine/cluster_clocks.h"
 #include "controller/machine/forwarder.h"
 #include "controller/machine/machine_names.h"
 #include "controller/machine/metadata_log.h"
@@ -173,6 +174,7 @@ struct machine {
     /* The last node that was fenced without closing its connection: when, and the metadata offset afterwards. */
     uint64_t silence_ns;
     int64_t silence_offset;
+    struct cluster_clocks clocks; /* api/broker_heartbeat.c */
 };
 
 /* Opens the quorum in options->quorum.directory, which may block on the disk. On failure handler->fatal was called and
