@@ -23,7 +23,7 @@ struct object_entry {
     uint64_t bytes;          /* of record batches; a data object's footer begins there */
     int64_t first_timestamp; /* the greatest timestamp of the first batch; -1: none */
     int64_t max_timestamp;   /* -1: none */
-    int64_t uploaded_ms;     /* wall clock; of a page: that of its newest object */
+    int64_t uploaded_ms;     /* wall clock; of tiered records: of their last append; of a page: of its newest object */
     uint32_t object_count;   /* 1 for a data object */
     uint32_t index_size;     /* bytes of the footer, or of the page */
     uint32_t index_crc;      /* identifies that footer or page, so that no other object can pass for this one */

@@ -167,7 +167,12 @@ static int64_t newest_timestamp(const struct object_list *list, int64_t timestam
 
 int64_t tier_entry_time(const struct object_entry *entry, int64_t now_ms)
 {
-    return entry->max_timestamp >= 0 && entry->max_timestamp <= now_ms ? entry->max_timestamp : entry->uploaded_ms;
+    if (entry->max_timestamp < 0 || entry->max_timestamp > now_ms) {
+        return entry->uploaded_ms;
+    }
+    return entry->uploaded_ms > entry->max_timestamp && entry->uploaded_ms - now_ms <= TIER_DATE_AHEAD_MAX_MS
+               ? entry->uploaded_ms
+               : entry->max_timestamp;
 }
 
 struct tier_pointer tier_pointer_of(const struct manifest *manifest, const struct store_name *name)

@@ -22,8 +22,10 @@ MUST_USE enum status tier_heir_manifest(struct store *store, struct store_call *
 
 /* The pointer to a manifest, which borrows `name`. The caller sets `sequence` and `restore_offset`. */
 struct tier_pointer tier_pointer_of(const struct manifest *manifest, const struct store_name *name);
-/* The time from which the records of an object or page age: their greatest timestamp. If they have none, or it is later
- * than `now_ms`, the time of their upload. */
+/* An `uploaded_ms` that is further in the future comes from a clock that was ahead. */
+#define TIER_DATE_AHEAD_MAX_MS 120000
+/* The time from which the records of an object or page age: the later of their greatest timestamp and `uploaded_ms`.
+ * One that is in the future does not count, unless both are. */
 int64_t tier_entry_time(const struct object_entry *entry, int64_t now_ms);
 
 #endif

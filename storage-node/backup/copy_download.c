@@ -14,6 +14,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/backup/offset_caps.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/shard/service.h"
@@ -255,6 +256,7 @@ static void download_append(struct copy_download *download, struct partition *pa
     while (status == STATUS_OK && batch_next(&batches, &batch) == STATUS_OK &&
            batch_header_read(batch, &header) == STATUS_OK) {
         if (batch_last_offset(&header) >= end) {
+            partition_log_date_append(partition->log, header.max_timestamp); /* a restore is an import */
             status = partition_append_copy(partition, batch);
             end = batch_last_offset(&header) + 1;
         }

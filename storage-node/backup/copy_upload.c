@@ -9,6 +9,7 @@
  * and the next copy extends that one: it keeps all its objects and its time. A restore then finds the markers. */
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/tier/copies.h"
@@ -337,7 +338,7 @@ static void upload_extend(struct copy_upload *upload, const struct partition *pa
 
     if (cut_transactions(previous) > 0 && upload->next.start_offset <= previous->end_offset &&
         upload->purged_end <= previous->end_offset &&
-        env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
+        env_latest_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
         manifest_deinit(&upload->next);
         manifest_copy(&upload->next, previous);
         upload->next.sequence = sequence;
@@ -503,7 +504,7 @@ static bool copy_is_of_former_owner(const struct copy_upload *upload, const stru
  * little ahead. A clock that was far ahead is not followed. */
 static int64_t upload_time(const struct copy_upload *upload)
 {
-    const int64_t now_ms = env_wall_ms(upload->shard->env);
+    const int64_t now_ms = env_latest_ms(upload->shard->env);
     const int64_t previous_ms = upload->previous.written_ms;
 
     return previous_ms >= now_ms && previous_ms - now_ms < COPY_CLOCK_SKEW_MS ? previous_ms + 1 : now_ms;
@@ -621,7 +622,7 @@ static void upload_find_inherited(struct copy_upload *upload)
 static int64_t upload_expired_ms(const struct copy_upload *upload)
 {
     const int64_t now_ms =
-        int64_min(env_wall_ms(upload->shard->env), tier_backup_state_of(upload->shard->image).taken_ms);
+        int64_min(env_earliest_ms(upload->shard->env), tier_backup_state_of(upload->shard->image).taken_ms);
 
     return upload->retention_ms > 0 ? int64_max(now_ms, 0) - upload->retention_ms : INT64_MAX;
 }

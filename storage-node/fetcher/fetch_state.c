@@ -10,6 +10,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/compacted_end.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/replica/partition_read.h"
@@ -649,6 +650,7 @@ static void fetch_state_take_records(struct fetch_state *follow,
     }
     follow->fetched = result->records.size;
     follow->appended_in = follow->fetcher->generation;
+    partition_log_inherit_append_time(partition->log, result->appended_ms);
     fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
     follow->backfilling =
         partition->state == PARTITION_ONLINE &&

@@ -17,7 +17,7 @@ millrace_library(partition_log
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c
         lost_records.c recovery/recovery_copies.c
         log_lost_markers.c segment/segment_damage.c segment/segment_sizes.c segment/segment_verify.c
-        log_lost_files.c segment/first_mark.c
+        aging/log_append_times.c directory/append_marks.c log_lost_files.c segment/first_mark.c
         earlier_producers.c log_due.c due/due_census.c due/due_run.c due/due_scan.c
         log_round.c segment/round_work.c slice_verify.c segment/verified_bytes.c
     LINK metadata env batch base)

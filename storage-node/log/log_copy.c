@@ -405,7 +405,8 @@ static void copy_remaining_file(void *context, const char *name, enum disk_kind 
             (segment != NULL && segment->whole && (part < SEGMENT_TXN_CHECK || part > SEGMENT_PRODUCERS))) {
             return;
         }
-    } else if (!partition_file_is_moved(partition_file_of(name)) && !start_mark_parse(name, &offset)) {
+    } else if (!partition_file_is_moved(partition_file_of(name)) && !start_mark_parse(name, &offset) &&
+               !append_mark_parse(name, &(struct append_mark){0})) {
         return;
     }
     remainder->trimmed = remainder->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;

@@ -559,6 +559,19 @@ int64_t log_due_latest_ms(const struct partition_log *log, const struct segment 
     return log->due != NULL && log->due->dated.offset >= segment->end_offset ? segment->latest_due_ms : INT64_MAX;
 }
 
+int64_t partition_log_due_after(const struct partition_log *log, int64_t floor, struct due_key cursor)
+{
+    for (size_t i = 0; i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        const struct due_key last = {log_due_latest_ms(log, segment), segment->end_offset - 1};
+
+        if (segment->end_offset > floor && last.due_ms != DELIVERY_AT_ONCE && due_key_before(cursor, last)) {
+            return segment->base_offset > floor ? segment->base_offset : floor;
+        }
+    }
+    return INT64_MAX;
+}
+
 void log_due_detach(struct partition_log *log)
 {
     struct due_index *index = log->due;

@@ -18,5 +18,8 @@ bool partition_log_may_find_due(const struct partition_log *log, const struct du
 void partition_log_find_due(struct partition_log *log, struct due_query *query);
 /* `done` will not be called. Allowed for a query that is not active, and after its log is gone. */
 void due_query_cancel(struct due_query *query);
+/* An offset, at least `floor`, below which no record from `floor` on comes after `cursor` in the order of delivery.
+ * It is precise to a segment. INT64_MAX: no record does. No I/O. */
+int64_t partition_log_due_after(const struct partition_log *log, int64_t floor, struct due_key cursor);
 
 #endif

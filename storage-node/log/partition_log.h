@@ -334,6 +334,7 @@ int64_t partition_log_active_base(const struct partition_log *log);
 struct retention_limits {
     int64_t ms;
     int64_t bytes;
+    bool deletes; /* the records are gone afterwards, and not just in the store, so they age from their append */
 };
 /* partition_log_retain with these limits. No record at or above `bound` goes. */
 bool partition_log_retain_by(struct partition_log *log, struct retention_limits limits, int64_t now_ms, int64_t bound,

@@ -8,7 +8,7 @@
  *   G3 a truncation never rebuilds the producer state from damaged records
  *
  * Deletions that leave the log's end alone keep two more:
- *   G4 only the leader's clock expires records: a follower deletes below its leader's log start offset
+ *   G4 only the leader expires records: a follower deletes below its leader's log start offset
  *      (replica_may_expire), and purges below what its leader has purged (replica_purge.h)
  *   G5 recovery deletes a surplus segment only if the log had deleted or merged it, and sets any other aside
  *      (recovery_copies.c) */

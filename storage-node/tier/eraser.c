@@ -8,6 +8,7 @@
  * The kept copies of a topic that exists take only the first step. Its leaders then erase them. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -217,7 +218,7 @@ void tier_eraser_visit(struct tier_eraser *eraser)
 {
     const struct tier *tier = eraser->tier;
     const struct image *image = tier->shard->image;
-    const int64_t now_ms = env_wall_ms(tier->env);
+    const int64_t now_ms = env_earliest_ms(tier->env);
 
     if (tier->stopping || eraser->busy == eraser->busy_max || tier->shard->replicas.unregistered ||
         image_deletion_is_paused(image)) {

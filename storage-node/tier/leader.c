@@ -1,6 +1,7 @@
 /* A partition that the shard leads: its life cycle, and which work is due. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "storage-node/tier/tier_private.h"
 
 /* Leaders of one shard that have work on a worker. Each holds file descriptors and a copy of its manifest. */
@@ -27,7 +28,7 @@ static bool leader_upload_is_due(const struct tier_leader *leader)
 static bool leader_may_expire(const struct tier_leader *leader, const struct tier_pointer *pointer)
 {
     const struct log_config *config = &leader->partition->topic->log;
-    const int64_t now_ms = env_wall_ms(leader->tier->env);
+    const int64_t now_ms = env_earliest_ms(leader->tier->env);
     const int64_t pending = tier_leader_pending_bytes(leader);
     struct first_object first = leader->first;
 
@@ -66,7 +67,7 @@ static bool leader_revision_is_due(const struct tier_leader *leader)
     const int64_t delay_ms =
         partition->topic->log.deletion_paused || !leader->tier->owns ? -1 : leader->tier->settings.delete_delay_ms;
 
-    return garbage_is_due(pointer->garbage_ms, delay_ms, env_wall_ms(leader->tier->env)) ||
+    return garbage_is_due(pointer->garbage_ms, delay_ms, env_latest_ms(leader->tier->env)) ||
            (pointer->start_offset < pointer->end_offset && leader_may_expire(leader, pointer));
 }
 

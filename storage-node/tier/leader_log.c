@@ -4,9 +4,11 @@
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
+#include "common/env/agreed_time.h"
 #include "common/env/disk.h"
 #include "common/tier/backup_state.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/segment/txn_index.h"
 #include "storage-node/tier/tier_private.h"
 
@@ -279,6 +281,7 @@ enum status tier_leader_gather(struct tier_leader *leader)
     const int64_t end = revision->slices[revision->slice_count - 1].next_offset;
 
     work->gather_end = 0;
+    revision->appended_ms = partition_log_appended_ms(log, end);
     buffer_clear(&revision->aborted);
     status = leader_await_disk(
         leader, partition_log_aborted_spans(log, from, end, &leader->cold, leader_add_aborted, &revision->aborted));
@@ -345,7 +348,7 @@ void tier_leader_retain_local(struct tier_leader *leader)
         partition_flush(partition); /* retention leaves a log with a queue alone */
     }
     if (partition->state == PARTITION_ONLINE &&
-        partition_log_retain_by(partition->log, limits, env_wall_ms(tier->env), bound, &expired)) {
+        partition_log_retain_by(partition->log, limits, env_earliest_ms(tier->env), bound, &expired)) {
         trace_info("segments_expired", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_UINT("segments", expired.segments), T_UINT("bytes", expired.bytes),
                    T_INT("log_start_offset", partition_log_start_offset(partition->log)),

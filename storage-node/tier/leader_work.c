@@ -5,6 +5,7 @@
  * A proposal is repeated unchanged until it is committed or refused, because a lost one may still be committed. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -371,7 +372,8 @@ void tier_work_start(struct tier_leader *leader, enum tier_work_kind kind, bool 
                                        .epoch = leader->epoch,
                                        .number = ++leader->number};
     prng_init(&revision->random, env_random(tier->env));
-    revision->now_ms = env_wall_ms(tier->env);
+    revision->now_ms = env_latest_ms(tier->env);
+    revision->earliest_ms = env_earliest_ms(tier->env);
     revision->base_name = remote->manifest;
     revision->base = remote->pointer;
     revision->erasing = work_is_erasing(leader);

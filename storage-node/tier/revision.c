@@ -2,6 +2,7 @@
 #include "storage-node/tier/revision.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -138,8 +139,13 @@ void revision_add_aborted(struct object_builder *builder, const struct object_ab
 static void revision_append(struct revision *revision, const struct object_entry *entry)
 {
     const struct manifest_epoch *epochs = (const void *)revision->epochs.data;
+    struct object_entry dated = *entry;
 
-    manifest_append(&revision->manifest, entry);
+    /* Uploading does not renew a record: the object gets the time of its last append. */
+    if (entry->max_timestamp >= 0) {
+        dated.uploaded_ms = int64_min(entry->uploaded_ms, int64_max(entry->max_timestamp, revision->appended_ms));
+    }
+    manifest_append(&revision->manifest, &dated);
     revision->last_epoch = -1; /* of a gap */
     for (size_t i = 0; i < revision->epochs.size / sizeof(*epochs) && epochs[i].start_offset < entry->end_offset; i++) {
         manifest_add_epoch(&revision->manifest, epochs[i].epoch, epochs[i].start_offset);
@@ -245,7 +251,7 @@ static bool revision_expire_list(struct revision *revision, const struct object_
     for (; index < list->count; index++) {
         const struct object_entry *entry = &list->entries[index];
         const bool old = revision->retention_ms >= 0 &&
-                         revision->now_ms - tier_entry_time(entry, revision->now_ms) > revision->retention_ms;
+                         revision->earliest_ms - tier_entry_time(entry, revision->now_ms) > revision->retention_ms;
 
         size -= entry->bytes;
         if (entry->end_offset > manifest->start_offset && !old &&
@@ -282,6 +288,22 @@ static enum status revision_expire_page(struct revision *revision, struct store 
     return STATUS_OK;
 }
 
+/* Objects that were dated by a clock that was ahead get the present date, from which they then age. */
+static void revision_correct_dates(struct revision *revision)
+{
+    struct object_list *objects = &revision->manifest.objects;
+
+    for (uint32_t i = 0; i < objects->count && revision->earliest_ms > 0; i++) {
+        struct object_entry *entry = &objects->entries[i];
+
+        if (entry->max_timestamp >= 0 && entry->max_timestamp <= revision->now_ms &&
+            entry->uploaded_ms > revision->now_ms + TIER_DATE_AHEAD_MAX_MS) {
+            entry->uploaded_ms = revision->now_ms;
+            revision->changed = true;
+        }
+    }
+}
+
 static void revision_expire(struct revision *revision, struct store *store, struct store_call *call)
 {
     struct manifest *manifest = &revision->manifest;
@@ -289,6 +311,7 @@ static void revision_expire(struct revision *revision, struct store *store, stru
     const uint32_t garbage_count = manifest->garbage_count;
     bool more = true;
 
+    revision_correct_dates(revision);
     revision_delete_before(revision, revision->start_offset);
     if (!revision->retain && manifest->start_offset == start) {
         return;

@@ -18,7 +18,8 @@ struct revision {
     struct store_key key; /* of the new manifest, without `random` */
     struct uuid home;     /* the cluster in whose folder revision_recover searches; a guest has another in `key` */
     struct prng random;
-    int64_t now_ms;
+    int64_t now_ms;      /* env_latest_ms, which dates new objects and garbage */
+    int64_t earliest_ms; /* env_earliest_ms, by which records expire */
     struct store_name base_name; /* of the committed manifest; empty: there is none */
     struct tier_pointer base;    /* the committed pointer, of which `manifest` is not used */
     struct log_start deleted;    /* for revision_recover: what DeleteRecords has committed */
@@ -29,6 +30,7 @@ struct revision {
     /* Consecutive batches, whose files are borrowed. The first may begin above the remote end. */
     struct log_slice slices[REVISION_SLICES_MAX];
     uint32_t slice_count;
+    int64_t appended_ms;   /* partition_log_appended_ms at their end */
     int64_t local_start;   /* if it is above the remote end and there is no slice, an empty object covers the gap */
     struct buffer aborted; /* of struct object_aborted: the transactions that overlap the slices */
     struct buffer epochs;  /* of struct manifest_epoch: those of the slices */

@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/env/agreed_time.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
@@ -42,7 +43,7 @@ static void step_begin(const struct transaction_coordinator *transactions, struc
 {
     arena_init(arena, STEP_ARENA_MAX);
     *step = (struct transaction_step){
-        .wall_ms = env_wall_ms(transactions->service->env), .fresh_id = fresh_id, .arena = arena};
+        .wall_ms = env_latest_ms(transactions->service->env), .fresh_id = fresh_id, .arena = arena};
 }
 
 static void transactions_arm(struct transaction_coordinator *transactions)

@@ -1,5 +1,6 @@
 /* The coordinator's side of DescribeTransactions and ListTransactions. */
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/pattern/pattern.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
@@ -60,7 +61,7 @@ bool transaction_coordinator_list(struct transaction_coordinator *transactions,
                                   const struct list_transactions_request *request, size_t *at, size_t count,
                                   struct arena *arena, struct transaction_list *list)
 {
-    const int64_t wall_ms = env_wall_ms(transactions->service->env);
+    const int64_t wall_ms = env_latest_ms(transactions->service->env);
     const struct transaction *transaction;
 
     while (count > 0 && (transaction = map_next(&transactions->table.transactions, at)) != NULL) {

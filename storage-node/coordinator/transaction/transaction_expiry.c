@@ -1,5 +1,6 @@
 /* Expires transactional ids that were unused for transactional.id.expiration.ms, by writing tombstones. */
 #include "common/base/threshold.h"
+#include "common/env/agreed_time.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
 
@@ -46,7 +47,7 @@ static bool is_expired(const struct transaction_coordinator *transactions, const
 static void transactions_sweep(void *context)
 {
     struct transaction_coordinator *transactions = context;
-    const int64_t wall_ms = env_wall_ms(transactions->service->env);
+    const int64_t wall_ms = env_earliest_ms(transactions->service->env);
     struct transaction *transaction = NULL;
     int erased = 0;
 

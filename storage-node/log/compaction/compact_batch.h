@@ -37,7 +37,8 @@ struct compact_rules {
     int64_t compacted_end;
     int64_t replicated_end; /* every replica has the records below this offset */
     int64_t last_offset;    /* the offset before the last stable offset */
-    int64_t now_ms;
+    int64_t now_ms;   /* a horizon has passed if it is not after this time */
+    int64_t doubt_ms; /* the true time may be so much later, which new horizons allow for */
     int64_t delete_retention_ms;
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/env/agreed_time.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/log_state.h"
@@ -78,6 +79,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
                                         .replicated_end = log->compaction.replicated_end,
                                         .last_offset = stable_end - 1,
                                         .now_ms = now_ms,
+                                        .doubt_ms = env_latest_ms(log->env) - env_earliest_ms(log->env),
                                         .delete_retention_ms = log->config.delete_retention_ms};
     job->learning = true;
     job->sources = memory_alloc_zero(count, sizeof(*job->sources));

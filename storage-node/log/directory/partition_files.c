@@ -2,6 +2,7 @@
 #include "storage-node/log/directory/partition_files.h"
 
 #include "common/base/attributes.h"
+#include "storage-node/log/directory/append_marks.h"
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/segment/first_mark.h"
@@ -71,5 +72,5 @@ bool partition_file_is_known(const char *name)
     stem[size] = '\0';
     return partition_file_of(stem) != PARTITION_FILE_OTHER || segment_name_parse(stem, &offset, &part) ||
            start_mark_parse(name, &offset) || wal_permit_name_parse(name, &permit) ||
-           first_mark_parse(name, &(struct first_mark){0});
+           first_mark_parse(name, &(struct first_mark){0}) || append_mark_parse(name, &(struct append_mark){0});
 }

@@ -42,6 +42,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
     struct recovery *recovery = context;
     struct wal_permit permit;
     struct first_mark first;
+    struct append_mark appended;
     enum segment_part part;
     int64_t offset;
 
@@ -52,6 +53,8 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         buffer_append(&recovery->permits, &permit, sizeof(permit));
     } else if (first_mark_parse(name, &first)) {
         buffer_append(&recovery->marks, &first, sizeof(first));
+    } else if (append_mark_parse(name, &appended)) {
+        log_append_times_load(recovery->log, appended);
     } else if (start_mark_parse(name, &offset)) {
         offset_list_add(&recovery->starts, offset);
     } else if (!segment_name_parse(name, &offset, &part)) {

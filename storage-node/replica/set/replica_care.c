@@ -2,6 +2,7 @@
 #include "storage-node/replica/set/replica_set.h"
 
 #include "common/base/integers.h"
+#include "common/env/agreed_time.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/replica/set/replica_power_loss.h"
@@ -51,9 +52,11 @@ static bool partition_retains_itself(const struct partition *partition)
            (remote == NULL || remote->pointer.start_offset == remote->pointer.end_offset);
 }
 
-/* Expired records below `limit` that have to wait for a backup are noted in `held_expiry`. Returns what it has cost. */
-static uint32_t partition_retain(struct partition *partition, int64_t now_ms, int64_t limit)
+/* Deletes the expired records below `limit`. Those that have to wait for a backup are noted in `held_expiry`. Returns
+ * what it has cost. */
+static uint32_t partition_retain(struct partition *partition, int64_t limit)
 {
+    const int64_t now_ms = env_earliest_ms(partition->set->env);
     struct partition_log *log = partition->log;
     struct log_expired expired;
 
@@ -64,7 +67,7 @@ static uint32_t partition_retain(struct partition *partition, int64_t now_ms, in
         return 0;
     }
     const int64_t end = int64_min(partition_log_retention_end(log, now_ms, partition->high_watermark), limit);
-    const int64_t bound = int64_min(replica_removable_end(partition, end), partition->high_watermark);
+    const int64_t bound = int64_min(int64_min(replica_removable_end(partition, end), limit), partition->high_watermark);
     const bool deleted = partition_log_retain(log, now_ms, bound, &expired);
 
     partition->held_expiry = bound < end ? end : 0;
@@ -85,6 +88,45 @@ static uint32_t partition_retain(struct partition *partition, int64_t now_ms, in
     /* Followers hear of it at once: else the log would begin further back again when one of them leads. */
     partition_advance(partition);
     return WORK_COST;
+}
+
+/* The offset below which retention.bytes alone deletes records. */
+static int64_t partition_oversize_end(const struct partition *partition)
+{
+    const struct retention_limits limits = {.ms = -1, .bytes = partition->topic->log.retention_bytes};
+
+    return partition_log_expired_end(partition->log, limits, 0, partition->high_watermark);
+}
+
+/* The offset below which the periodic check may delete records without asking anybody. */
+static int64_t partition_expiry_limit(const struct partition *partition)
+{
+    const struct replica_set_options *options = &partition->set->options;
+
+    if (!partition->topic->log.delivery_headers || options->holds_expiry == NULL || !replica_may_expire(partition) ||
+        !partition_retains_itself(partition)) {
+        return INT64_MAX;
+    }
+    const int64_t oversize_end = partition_oversize_end(partition);
+    const int64_t end =
+        partition_log_retention_end(partition->log, env_earliest_ms(options->env), partition->high_watermark);
+
+    return end > oversize_end && options->holds_expiry(options->context, partition) ? oversize_end : INT64_MAX;
+}
+
+void replica_set_expire_below(struct partition *partition, int64_t end)
+{
+    if (partition->set->stopping) {
+        return;
+    }
+    if (partition_is_dirty(partition)) {
+        partition_flush(partition); /* retention leaves a log with a queue alone */
+    }
+    if (partition->state == PARTITION_ONLINE &&
+        (partition_retain(partition, int64_max(end, partition_oversize_end(partition))) > 0 ||
+         partition->held_expiry > 0)) {
+        replica_set_activate(partition); /* maintenance removes the files, or waits for the backup */
+    }
 }
 
 void replica_set_inspect(struct partition *partition)
@@ -113,7 +155,7 @@ static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms
         partition_advance(partition);
     }
     if (partition->state == PARTITION_ONLINE && partition->held_expiry > 0) {
-        cost += partition_retain(partition, now_ms, partition->held_expiry);
+        cost += partition_retain(partition, partition->held_expiry);
     }
     replica_set_inspect(partition);
     return cost + LOOK_COST;
@@ -223,7 +265,7 @@ static bool replica_set_needs_care(struct replica_set *set, struct partition *pa
     busy |= replica_repair_review(partition);
     busy |= partition_review_isr(partition);
     busy |= !replica_journal_add(set, partition);
-    busy |= replica_set_compact(set, partition, env_wall_ms(set->env));
+    busy |= replica_set_compact(set, partition);
     return busy || !partition_log_quiet(partition->log);
 }
 
@@ -294,9 +336,9 @@ static uint32_t replica_set_check_one(struct replica_walk *walk, struct partitio
     }
     cost = replica_set_care_for(partition, env_wall_ms(walk->set->env));
     if (partition->state == PARTITION_ONLINE) {
-        cost += partition_retain(partition, env_wall_ms(walk->set->env), INT64_MAX);
+        cost += partition_retain(partition, partition_expiry_limit(partition));
     }
-    if (replica_set_compact(walk->set, partition, env_wall_ms(walk->set->env)) || partition->held_expiry > 0 ||
+    if (replica_set_compact(walk->set, partition) || partition->held_expiry > 0 ||
         (partition->state == PARTITION_ONLINE && !partition_log_quiet(partition->log))) {
         replica_set_activate(partition);
     }

@@ -5,6 +5,7 @@
  * that its keys fill. A loop passes its permit on after each log, round-robin. */
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/set/replica_last_record.h"
 #include "storage-node/replica/set/replica_set.h"
@@ -132,7 +133,7 @@ static void permit_arrived(struct env_message *message)
 static void replica_set_compact_next(struct replica_set *set)
 {
     struct compaction_limits *limits = set->options.compaction;
-    const int64_t now_ms = env_wall_ms(set->env);
+    const int64_t now_ms = env_earliest_ms(set->env);
 
     while (!set->compaction.taken && !set->stopping && !list_empty(&set->compaction_queue) &&
            throttle_wait(&limits->throttle, env_now_ns(set->env)) == 0 && permit_take(set)) {
@@ -178,8 +179,9 @@ void compaction_limits_set(struct compaction_limits *limits, const struct topic_
     __atomic_store_n(&limits->pause_ms, node_config_number(sources, "log.cleaner.backoff.ms"), __ATOMIC_RELAXED);
 }
 
-bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms)
+bool replica_set_compact(struct replica_set *set, struct partition *partition)
 {
+    const int64_t now_ms = env_earliest_ms(set->env);
     const enum compaction_need need = partition_compaction_need(partition, now_ms, &(int64_t){0});
     const enum compaction_need check = partition_last_record_need(partition);
     /* The check of all partitions finds later deadlines in time. Twice its interval, because a check takes time too. */

@@ -82,6 +82,9 @@ struct replica_set_options {
     /* Retention or compaction is about to remove records below `end`. Returns the offset below which it may. While that
      * is less than `end`, the call is repeated every second. NULL: it always may. */
     int64_t (*removable_end)(void *context, const struct partition *partition, int64_t end);
+    /* Records of a topic with delivery headers have expired by retention.ms. True: they stay, except for those that a
+     * later replica_set_expire_below releases. May be NULL. */
+    bool (*holds_expiry)(void *context, const struct partition *partition);
     struct throttle *move_throttle; /* of moves between log directories; NULL: none. Shared */
     void *context;
 };
@@ -239,7 +242,7 @@ void replica_set_report_aside(struct replica_set *set, const char *path, const c
 void replica_set_add_recovered_tail(const struct partition *partition, char *path);
 /* Deletes those of these directories that are redundant, and reports the others. Call when `unregistered` ends. */
 void replica_set_review_recovered_tails(struct replica_set *set);
-/* Whether retention may delete records by this node's clock and settings (G4 of discard_rules.h). */
+/* Whether retention may delete records by this node's time and settings (G4 of discard_rules.h). */
 bool replica_may_expire(const struct partition *partition);
 /* Asks options.removable_end, if the online partition has records below `end`. */
 int64_t replica_removable_end(const struct partition *partition, int64_t end);
@@ -325,6 +328,8 @@ void replica_set_flush(struct replica_set *set);
 void replica_set_init_writes(struct replica_set *set);
 /* replica_care.c. Something is to be done for the partition soon, though not at the end of this turn. */
 void replica_set_activate(struct partition *partition);
+/* Applies retention to the online partition now; retention.ms only to the records below `end`. */
+void replica_set_expire_below(struct partition *partition, int64_t end);
 /* Updates what replica_stalls.h and replica_power_loss.h report. Call it after a change of the partition's role. */
 void replica_set_inspect(struct partition *partition);
 void replica_set_init_care(struct replica_set *set);
@@ -333,7 +338,7 @@ void replica_set_init_care(struct replica_set *set);
 void replica_set_init_compaction(struct replica_set *set);
 void compaction_limits_set(struct compaction_limits *limits, const struct topic_config_sources *sources,
                            uint32_t loops);
-bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms);
+bool replica_set_compact(struct replica_set *set, struct partition *partition);
 void replica_set_end_care(struct replica_set *set);
 /* replica_wal.c. Gives the set a write-ahead log in the log directory at `path`, before any partition is opened.
  * Directories must be added in the order of their indexes, from 0. */

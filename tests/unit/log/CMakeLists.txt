@@ -12,6 +12,7 @@ millrace_test(test_log_earlier_producers SOURCES producers/test_earlier_producer
 millrace_test(test_log_due SOURCES test_due.c LINK log_world)
 millrace_test(test_log_salvage SOURCES offline/test_salvage.c LINK log_world log_offline)
 millrace_test(test_log_verified_reads SOURCES damage/test_reads.c damage/damage_world.c LINK log_world)
+millrace_test(test_log_append_marks SOURCES directory/test_append_marks.c LINK partition_log)
 millrace_test(test_log_backfill SOURCES test_backfill.c LINK partition_log)
 foreach(test wal wal_sweeps)
     millrace_test(test_log_${test} SOURCES test_${test}.c LINK log_world)

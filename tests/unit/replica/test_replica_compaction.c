@@ -182,7 +182,7 @@ static void the_replicated_end_follows_the_slowest_assigned_replica(void **state
     fetched(partition, 3, 2);
     settle(fixture);
     partition_follower_gone(partition, 3, REPLICAS);
-    (void)replica_set_compact(&fixture->set, partition, env_wall_ms(fixture->set.env));
+    (void)replica_set_compact(&fixture->set, partition);
     assert_int_equal(partition->log->compaction.replicated_end, 2);
     assign(partition, 6, 2);
     assert_int_equal(partition->purge.replicated_end, 0);

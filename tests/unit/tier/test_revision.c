@@ -140,6 +140,7 @@ static struct revision *prepare(int64_t from, int64_t end)
     revision_deinit(revision);
     world.key.number++;
     *revision = (struct revision){.key = world.key, .now_ms = NOW_MS, .base_name = world.name, .base = world.pointer,
+                                  .earliest_ms = NOW_MS,
                                   .local_start = from, .object_bytes = 2 * world.batch_size, .flush = true,
                                   .retention_ms = -1, .retention_bytes = -1, .delete_delay_ms = -1};
     prng_init(&revision->random, ++world.seed);
@@ -189,6 +190,13 @@ static struct revision *retain(int64_t retention_ms, int64_t retention_batches)
     revision->retention_ms = retention_ms;
     revision->retention_bytes = retention_batches < 0 ? -1 : retention_batches * (int64_t)world.batch_size;
     return revision;
+}
+
+static void retain_at(int64_t retention_ms, int64_t now_ms)
+{
+    struct revision *revision = retain(retention_ms, -1);
+
+    revision->now_ms = revision->earliest_ms = now_ms;
 }
 
 static void collect(int64_t now_ms)
@@ -329,12 +337,40 @@ static void records_from_the_future_age_from_their_upload(void **state)
     (void)state;
     prepare(50, 52)->now_ms = 1000;
     run_and_commit();
-    retain(500, -1)->now_ms = 1500;
+    retain_at(500, 1500);
     run_and_commit();
     expect_pointer(50, 52, 2);
-    retain(500, -1)->now_ms = 1501;
+    retain_at(500, 1501);
     run_and_commit();
     expect_pointer(52, 52, 0);
+}
+
+static void imported_records_age_from_their_append(void **state)
+{
+    (void)state;
+    prepare(0, 2)->appended_ms = 5000;
+    run_and_commit();
+    retain(500, -1)->earliest_ms = 5500; /* another clock is far ahead */
+    run_and_commit();
+    expect_pointer(0, 2, 2);
+    retain_at(500, 5501);
+    run_and_commit();
+    expect_pointer(2, 2, 0);
+}
+
+static void a_date_from_a_clock_that_was_ahead_is_corrected(void **state)
+{
+    struct revision *revision = prepare(0, 2);
+
+    (void)state;
+    revision->now_ms = revision->appended_ms = INT64_C(1) << 40;
+    run_and_commit();
+    for (int64_t now_ms = 5000; now_ms <= 5600; now_ms += 300) {
+        expect_pointer(0, 2, 2);
+        retain_at(500, now_ms);
+        run_and_commit();
+    }
+    expect_pointer(2, 2, 0);
 }
 
 /* KAFKA-20732 */
@@ -619,6 +655,7 @@ static void the_search_for_producers_goes_back_to_their_expiry(void **state)
     struct manifest *manifest = &world.revision.manifest;
     struct object_entry entries[] = {manifest->objects.entries[0], manifest->objects.entries[1]};
 
+    entries[0].uploaded_ms = NOW_MS;
     entries[1].bytes = UINT64_C(1) << 30; /* more than is read in any case */
     for (int late = 0; late < 2; late++) {
         struct end_state_search search = {.objects = {entries, 2}, .producers = true, .expired_ms = NOW_MS + late};
@@ -639,6 +676,8 @@ int main(void)
         TEST(a_damaged_batch_is_not_uploaded_and_retention_goes_on),
         TEST(retention_by_time_crosses_pages),
         TEST(records_from_the_future_age_from_their_upload),
+        TEST(imported_records_age_from_their_append),
+        TEST(a_date_from_a_clock_that_was_ahead_is_corrected),
         TEST(retention_by_size_counts_each_record_once),
         TEST(garbage_goes_after_the_delay_without_a_new_manifest),
         TEST(manifests_stay_small_while_deletions_are_denied),
