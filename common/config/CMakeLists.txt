@@ -10,7 +10,7 @@ millrace_library(topic_config
     SOURCES cluster/broker_logger.c cluster/cluster_acls.c cluster/config_describe.c
         cluster/group_config.c cluster/internal_topics.c cluster/reported_settings.c cluster/share_config.c
         cluster/topic_config.c cluster/topic_config_values.c cluster/topic_policy.c cluster/feature_support.c
-        cluster/agreed_retention.c cluster/safe_defaults.c
+        cluster/agreed_retention.c cluster/queue_retention.c cluster/safe_defaults.c
     LINK config metadata pattern wire)
 
 # The texts that the command line and the console show for a change of settings.

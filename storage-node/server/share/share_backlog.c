@@ -1,6 +1,7 @@
 /* Measures the backlog of share-partitions for the queue metrics. The request brings their stored positions, so the
  * leader loads and writes no state: watching a queue must neither change it nor keep it in memory. */
 #include "common/base/integers.h"
+#include "common/config/cluster/queue_retention.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/record_time.h"
 #include "storage-node/server/shard/service.h"
@@ -109,7 +110,9 @@ static int32_t backlog_retention_used(const struct backlog_item *item, const str
     const int64_t age_ms = first_unfinished >= local_start
                                ? partition_log_retention_age_ms(partition->log, first_unfinished, item->query.until_ms)
                                : item->backlog->age_ms;
-    double used = config->retention_ms > 0 && age_ms > 0 ? (double)age_ms / (double)config->retention_ms : 0;
+    const bool kept = string_is(item->position.group_id, partition->topic->name) &&
+                      topic_keeps_unfinished_jobs(item->part->call.shard->image, item->position.group_id);
+    double used = !kept && config->retention_ms > 0 && age_ms > 0 ? (double)age_ms / (double)config->retention_ms : 0;
 
     /* The average size of the local records also covers those in the store, and needs no index. */
     if (config->retention_bytes > 0 && first_unfinished < end && local_start < end) {

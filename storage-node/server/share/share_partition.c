@@ -3,6 +3,7 @@
 
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/service.h"
@@ -242,7 +243,10 @@ static bool share_enter(struct share_partition *share)
         share_partition_close(share, ERROR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
-    share->time = (struct share_time){env_now_ns(shard->env), env_wall_ms(shard->env), env_random(shard->env)};
+    share->time = (struct share_time){.now_ns = env_now_ns(shard->env),
+                                      .wall_ms = env_wall_ms(shard->env),
+                                      .random = env_random(shard->env),
+                                      .lead_ms = env_wall_ms(shard->env) - env_earliest_ms(shard->env)};
     if (!list_empty(&share->waiting)) {
         share->used_ns = share->time.now_ns; /* a request uses it for as long as it waits */
     }

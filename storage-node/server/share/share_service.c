@@ -6,6 +6,7 @@
 #include "storage-node/peer/peer_queue.h"
 #include "storage-node/server/share/dead_letters.h"
 #include "storage-node/server/share/share_session.h"
+#include "storage-node/server/share/unfinished_jobs.h"
 
 void share_service_create(struct shard *shard)
 {
@@ -13,6 +14,7 @@ void share_service_create(struct shard *shard)
 
     service->shard = shard;
     map_init(&service->partitions);
+    map_init(&service->position_lookups);
     list_init(&service->all_partitions);
     dead_letters_init(service);
     share_sessions_init(service);
@@ -29,6 +31,7 @@ void share_service_stop(struct shard *shard)
         share_partition_close(LIST_ENTRY(link, struct share_partition, link), ERROR_NOT_LEADER_OR_FOLLOWER);
     }
     share_sessions_stop(service);
+    unfinished_jobs_stop(service);
     peer_queue_stop(service->dead_letters);
 }
 
@@ -45,6 +48,7 @@ void share_service_destroy(struct shard *shard)
     peer_queue_destroy(service->dead_letters);
     share_sessions_deinit(service);
     map_deinit(&service->partitions);
+    map_deinit(&service->position_lookups);
     memory_free(service);
 }
 

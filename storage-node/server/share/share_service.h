@@ -17,6 +17,7 @@ struct share_service {
     struct shard *shard;
     struct map partitions;        /* of struct share_partition */
     struct list all_partitions;   /* also those that are closed and wait for a job */
+    struct map position_lookups;  /* unfinished_jobs.c */
     struct map sessions;          /* of struct share_session */
     struct list all_sessions;     /* oldest first */
     uint64_t sessions_opened;     /* on this shard */

@@ -400,8 +400,16 @@ bool window_next(struct share_window *window, enum share_run_state of, const str
     struct share_run *run;
 
     while ((run = runs_first_of(window, of)) != NULL && run->times.expire_ms <= time->wall_ms) {
-        window->tally->expired += (uint64_t)range_size(&run->range);
-        run_give_up(window, run, SHARE_CAUSE_EXPIRED, time);
+        const int64_t left_ms = run->times.expire_ms - (time->wall_ms - time->lead_ms);
+
+        if (left_ms > 0) {
+            /* The clocks disagree, and either may be right. So the record is neither delivered nor given up yet. */
+            run_move(window, run, SHARE_DELAYED,
+                     time->now_ns + (uint64_t)(left_ms < CLOCK_CHECK_MS ? left_ms : CLOCK_CHECK_MS) * NS_PER_MS);
+        } else {
+            window->tally->expired += (uint64_t)range_size(&run->range);
+            run_give_up(window, run, SHARE_CAUSE_EXPIRED, time);
+        }
     }
     if (run == NULL) {
         return false;

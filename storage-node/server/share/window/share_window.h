@@ -95,6 +95,7 @@ struct share_time {
     uint64_t now_ns; /* monotonic */
     int64_t wall_ms;
     uint64_t random;
+    int64_t lead_ms; /* by how much `wall_ms` is ahead of env_earliest_ms */
 };
 
 /* What inspection has found of consecutive records that are alike. */

@@ -164,6 +164,19 @@ static void a_lock_lasts_until_it_expires_or_is_renewed(void **state)
     ack(f, ALICE, 5, 9, SHARE_ACK_ACCEPT);
 }
 
+static void a_record_expires_only_when_the_clocks_agree(void **state)
+{
+    struct fixture *f = *state;
+
+    append(f, 0, DELIVERY_AT_ONCE, f->time.wall_ms - 100);
+    f->time.lead_ms = 500;
+    expect_nothing(f);
+    assert_int_equal(f->tally.expired, 0);
+    pass(f, 400);
+    expect_nothing(f);
+    assert_int_equal(f->tally.expired, 1);
+}
+
 static void with_pacing_a_shared_lock_expires_twice_without_using_an_attempt(void **state)
 {
     struct fixture *f = *state;
@@ -516,6 +529,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(acknowledgements_apply_wholly_or_not_at_all),
         TEST(a_lock_lasts_until_it_expires_or_is_renewed),
+        TEST(a_record_expires_only_when_the_clocks_agree),
         TEST(with_pacing_a_shared_lock_expires_twice_without_using_an_attempt),
         TEST(with_pacing_a_record_that_crashes_its_workers_takes_no_other_with_it),
         TEST(with_pacing_a_late_accept_counts_beside_invalid_ones),
