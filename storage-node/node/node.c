@@ -34,6 +34,7 @@
 #include "storage-node/server/routes.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 #include "storage-node/registry/service.h"
+#include "storage-node/server/share/unfinished_jobs.h"
 
 #include <stdio.h>
 
@@ -334,6 +335,7 @@ void shard_create_replicas(struct shard *shard)
         .isr_proposed = shard_isr_proposed,
         .is_dispensable = shard_follower_is_dispensable,
         .removable_end = shard_removable_end,
+        .holds_expiry = unfinished_jobs_hold_expiry,
         .records_lost = shard_records_lost,
         .set_aside = shard_records_set_aside,
         .wait_expired = shard_wait_expired,
@@ -351,6 +353,7 @@ void shard_create_replicas(struct shard *shard)
         .context = shard,
     };
 
+    shard->env->agreed_time = &node->agreed_time;
     replica_set_init(&shard->replicas, &options);
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         env_add_disk_queue(shard->env, replica_drive((uint16_t)i), node->service.shards[0].env);
@@ -663,6 +666,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
         .request_timeout_ms = (uint32_t)config_int64(config, "controller.quorum.request.timeout.ms"),
         .retry_backoff_ms = (uint32_t)config_int64(config, "controller.quorum.retry.backoff.ms"),
         .partitions_at_once = node->options.partitions_at_once,
+        .agreed_time = &node->agreed_time,
     };
     node->link_options.features = node_features(&node->link_options.feature_count);
     node_describe_listeners(node);

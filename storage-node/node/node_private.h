@@ -4,6 +4,7 @@
 #define NODE_NODE_PRIVATE_H
 
 #include "common/config/addresses.h"
+#include "common/env/agreed_time.h"
 #include "common/env/disk.h"
 #include "common/metrics/histogram.h"
 #include "storage-node/cluster/controller_link.h"
@@ -63,6 +64,7 @@ struct node {
     enum node_state state;
     struct service service;
     struct controller_link_options link_options;
+    struct agreed_time agreed_time; /* written by the link, read by all shards */
     struct node_listener *listeners;
     struct image *image; /* last one carried to the loops, or on its way there */
     struct image *next_image; /* to be carried behind it; NULL: none */
