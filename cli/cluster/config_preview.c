@@ -105,6 +105,7 @@ static struct partition_extent *measure(struct server *node, struct routes *rout
     const struct offsets_options options = {.start = true,
                                             .end = true,
                                             .by_time = true,
+                                            .by_age = true,
                                             .time_ms = now_ms > preview->age_ms ? now_ms - preview->age_ms : 0};
     struct partition_extent *extents = arena_need(arena, count + 1, sizeof(*extents));
     int32_t *partitions = arena_need(arena, count + 1, sizeof(*partitions));

@@ -156,6 +156,10 @@ static void take_row(const struct offsets_query *query, struct partition_offsets
         partition->start = row->offset;
     } else if (query->stage == STAGE_BY_TIME) {
         partition->at_time = row->offset >= 0 ? row->offset : KAFKA_NO_RECORD;
+        if (query->options.by_age && row->appended_offset >= 0 &&
+            (row->offset < 0 || row->appended_offset < row->offset)) {
+            partition->at_time = row->appended_offset;
+        }
     } else if (query->stage == STAGE_END) {
         partition->end = row->offset;
         partition->end_epoch = row->leader_epoch;

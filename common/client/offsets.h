@@ -40,6 +40,7 @@ struct offsets_options {
     bool end; /* required for the times of records */
     bool by_time;
     int64_t time_ms;     /* with `by_time`: `at_time` is the first record that is at least so late */
+    bool by_age;         /* with `by_time`: a record that was appended since then counts too, as for retention */
     bool read_committed; /* the end is the last stable offset */
     /* Fetches the records whose times the leader has not given, because it is not Millrace or they are not in its page
      * cache. If few times are wanted, it fetches all, since a leader interpolates within a batch. */

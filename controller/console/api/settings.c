@@ -140,6 +140,7 @@ static void estimate(struct request *request, struct change_preview *preview)
     const struct offsets_options options = {.start = true,
                                             .end = true,
                                             .by_time = true,
+                                            .by_age = true,
                                             .time_ms = now_ms > preview->age_ms ? now_ms - preview->age_ms : 0,
                                             .timeout_ms = CALL_TIMEOUT_MS};
     struct partition_extent *extents = arena_need(request->arena, count + 1, sizeof(*extents));

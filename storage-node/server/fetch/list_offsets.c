@@ -11,6 +11,7 @@
 #include "common/env/disk.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/replica/partition_read.h"
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
@@ -478,6 +479,7 @@ static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct 
             answer->error_code = ERROR_REQUEST_TIMED_OUT;
             return true;
         }
+        answer->appended_offset = item->time >= 0 ? partition_log_appended_since(partition->log, item->time) : -1;
         return (item->time == TIME_MAX && !offsets_end_is_known(scatter, item, partition)) ||
                !offsets_find(shard, scatter, item, partition);
     }

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/segment/backfill.h"
 #include "storage-node/replica/followers.h"
@@ -347,6 +348,9 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
     }
     result->error = shard_error_of(status);
     result->has_more = result->slice.next_offset < end;
+    if (read->isolation == READ_REPLICA && result->slice.size > 0) {
+        result->appended_ms = partition_log_appended_ms(log, result->slice.next_offset);
+    }
     backfill_note_read(read->shard->env, &result->slice, result->has_more);
     return status == STATUS_OK ? READ_OK : READ_REJECTED;
 }

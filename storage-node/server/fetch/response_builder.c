@@ -76,6 +76,7 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->preferred_read_replica = result->preferred_replica;
     entry->replicated_end = result->replicated_end;
     entry->recopy_epoch = result->recopy_epoch;
+    entry->appended_ms = result->appended_ms;
     entry->tiered = result->tiered;
     entry->purged_end = purged_end_for(builder->request->body, result);
     entry->joining = result->joining;
