@@ -3,6 +3,7 @@
  * have 100,000 offsets. */
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
@@ -429,7 +430,7 @@ static void expiry_await(struct group_coordinator *groups)
 static void expiry_continue(struct env_step *step)
 {
     struct group_coordinator *groups = CONTAINER_OF(step, struct group_coordinator, expiry_step);
-    const int64_t wall_ms = env_wall_ms(groups->service->env);
+    const int64_t wall_ms = env_earliest_ms(groups->service->env);
     struct group *group;
 
     while ((group = map_next(&groups->table.groups, &groups->expiry_at)) != NULL) {

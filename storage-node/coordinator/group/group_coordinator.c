@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/env/agreed_time.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/baseline_writes.h"
 #include "storage-node/coordinator/group/group_write.h"
@@ -107,7 +108,7 @@ void group_step_begin(const struct group_coordinator *groups, struct group_step 
     const uint64_t unique[2] = {env_random(env), env_random(env)};
 
     *step = (struct group_step){.now_ms = (int64_t)(env_now_ns(env) / NS_PER_MS),
-                                .wall_ms = env_wall_ms(env),
+                                .wall_ms = env_latest_ms(env),
                                 .image = *groups->service->image,
                                 .consumer = &groups->service->consumer,
                                 .share = &groups->service->share,

@@ -2,6 +2,7 @@
 #include "storage-node/coordinator/group/group_write.h"
 
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
@@ -209,7 +210,7 @@ void group_store_changes(struct group_coordinator *groups, struct group *group, 
         struct record_writer record;
         struct group_write *write;
 
-        group->membership_ms = env_wall_ms(groups->service->env);
+        group->membership_ms = env_latest_ms(groups->service->env);
         write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
         record_begin(&record, group->id, add_record, write);
         group->ops->write(group->state, &record);

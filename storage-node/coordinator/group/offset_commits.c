@@ -1,6 +1,7 @@
 /* OffsetCommit, TxnOffsetCommit and OffsetFetch at the coordinator. A commit is validated by the group's rules and
  * written here; its offsets become visible when group_table.c replays the records. */
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/baseline_writes.h"
 #include "storage-node/coordinator/group/copied_offsets.h"
@@ -187,7 +188,7 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
 static int32_t commit_part(struct offsets_write *commit, struct coordinator_write *write)
 {
     const struct offset_commit_request *request = commit->request;
-    const int64_t wall_ms = env_wall_ms(commit->groups->service->env);
+    const int64_t wall_ms = env_latest_ms(commit->groups->service->env);
     int32_t count = 0;
 
     for (; commit->topic < request->topics_count; commit->topic++) {

@@ -3,6 +3,7 @@
  * topics or ACLs were created or deleted since the group's patterns were last matched. As in Kafka, a pattern matches
  * only topics that the sender of that heartbeat may describe. */
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/acls.h"
 #include "common/pattern/pattern.h"
 #include "common/wire/error.h"
@@ -220,7 +221,7 @@ bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group 
     const struct string text = request->subscribed_topic_regex;
     const struct consumer_pattern *known = text.size > 0 && group != NULL ? consumer_pattern_find(group, text) : NULL;
     const bool fresh = text.size > 0 && (known == NULL || !known->resolved);
-    const int64_t wall_ms = env_wall_ms(groups->service->env);
+    const int64_t wall_ms = env_latest_ms(groups->service->env);
     const bool old = group != NULL && patterns_are_old(group, *groups->service->image, client->rights != NULL, wall_ms);
     struct pattern_job *job;
     int32_t capacity = 1;
