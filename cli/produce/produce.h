@@ -1,6 +1,6 @@
 /* The driver of `millrace produce`: what its files share. produce_source.c reads, produce_command.c runs the loop,
- * sender.c talks to the leaders, retention_warning.c warns of old records. Callbacks only note what happened and wake
- * the loop; deciding happens between its turns. */
+ * sender.c talks to the leaders. Callbacks only note what happened and wake the loop; deciding happens between its
+ * turns. */
 #ifndef CLI_PRODUCE_H
 #define CLI_PRODUCE_H
 
@@ -27,9 +27,6 @@ struct produce {
     int64_t complaints;
     bool waiting_told;   /* a note has said that a leader takes nothing */
     int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
-    bool retention_known;
-    int64_t retention_ms; /* of the topic, if a record made us ask; -1: none */
-    int64_t old;          /* records that it will remove */
     /* Called for each acknowledged batch; may be NULL. */
     void (*acknowledged)(struct produce *produce, const struct producer_batch *batch);
 };
@@ -53,9 +50,5 @@ bool produce_count_error(struct produce *produce);
 /* An error line about a partition, unless there were many already. */
 void produce_complain(struct produce *produce, int32_t partition, const char *where, int16_t code,
                       struct string message);
-/* Looks at a time that a record brought along. Asks a node the first time that one is old, and waits. */
-void produce_notice_age(struct produce *produce, int64_t timestamp_ms);
-/* A line about old records, if there were any. */
-void produce_tell_age(const struct produce *produce);
 
 #endif

@@ -84,8 +84,6 @@ static void add_record(struct run *run, const struct produce_record *record)
     }
     if (draft.timestamp == TIMESTAMP_NONE) {
         draft.timestamp = env_wall_ms(produce->session->env);
-    } else {
-        produce_notice_age(produce, draft.timestamp);
     }
     if (!named) {
         partition = producer_choose(&produce->producer, draft.key);
@@ -447,7 +445,6 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
             code = report(produce, run.source.failed, (env_now_ns(produce->session->env) - began_ns) / NS_PER_MS);
             code = whole ? code : EXIT_FAILED;
             code = run.interrupted ? EXIT_INTERRUPTED : code;
-            produce_tell_age(produce);
         }
     }
     /* Nothing may call back into memory that is about to go. */

@@ -298,6 +298,14 @@ static bool is_enabled(const struct change_preview *preview, const char *key, st
     return flag.after.known && flag.after.value.integer != 0;
 }
 
+/* A queue keeps its unfinished jobs only while its topic has no retention.ms of its own, however long that is. */
+static bool expires_jobs(const struct change_preview *preview, const struct transition *age, struct arena *arena)
+{
+    return preview->type == CONFIG_TOPIC && !preview->creates && age->changed && age->before.known &&
+           age->before.source != TOPIC_CONFIG_FROM_TOPIC && age->after.source == 0 &&
+           limit_of(&age->after) < INT64_MAX && is_enabled(preview, "delivery.headers.enable", arena);
+}
+
 static void find_deletions(struct change_preview *preview, struct arena *arena)
 {
     const struct transition age = transition_of(preview, "retention.ms", arena);
@@ -308,11 +316,15 @@ static void find_deletions(struct change_preview *preview, struct arena *arena)
     const bool starts = policy.changed && has_policy(&policy.after, "delete") && !has_policy(&policy.before, "delete");
     /* A node's limits also reach the topics that have a policy of their own. */
     const bool applies = !of_topic || !policy.after.known || has_policy(&policy.after, "delete");
-    const int64_t age_ms = tightened(&age, starts);
+    const bool jobs = expires_jobs(preview, &age, arena);
+    const int64_t age_ms = tightened(&age, starts || jobs);
     const int64_t size_bytes = tightened(&size, starts);
 
     if (applies || internal != NULL) {
         warn_of_limits(preview, age_ms, size_bytes, arena);
+    }
+    if (applies && jobs) {
+        warn(preview, arena, "That includes the unfinished jobs of a queue.", "");
     }
     if (!applies && preview->warning != NULL) {
         warn(preview, arena, "This takes effect only when cleanup.policy includes delete.", "");

@@ -36,7 +36,7 @@ struct change_preview {
 struct partition_extent {
     int64_t start_offset;
     int64_t end_offset;
-    int64_t retained_offset; /* of the first record that is younger than age_ms, or else end_offset */
+    int64_t retained_offset; /* of the first record that retention finds younger than age_ms, or else end_offset */
     int64_t size;            /* in bytes */
 };
 

@@ -11,7 +11,6 @@
 #include "common/wire/error.h"
 #include "tests/support/route.h"
 #include "tests/unit/cli/tests.h"
-#include "wire/describe_configs.h"
 #include "wire/fetch.h"
 #include "wire/find_coordinator.h"
 #include "wire/join_group.h"
@@ -167,22 +166,6 @@ static void handle_list_offsets(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
-static void handle_describe_configs(struct rpc_request *request)
-{
-    struct describe_configs_response *response = request->response;
-    struct describe_configs_response_results_configs *config = arena_need(&request->arena, 1, sizeof(*config));
-
-    response->results = arena_need(&request->arena, 1, sizeof(*response->results));
-    response->results_count = 1;
-    describe_configs_response_results_init(response->results);
-    response->results->configs = config;
-    response->results->configs_count = 1;
-    describe_configs_response_results_configs_init(config);
-    config->name = STRING("retention.ms");
-    config->value = STRING("86400000");
-    rpc_request_complete(request);
-}
-
 static void handle_find_coordinator(struct rpc_request *request)
 {
     const struct strange *strange = request->service;
@@ -235,7 +218,6 @@ static const struct rpc_route all_routes[] = {
     TEST_ROUTE(API_JOIN_GROUP, 2, 5, handle_join_group, rpc_for_clients),
     TEST_ROUTE(API_SYNC_GROUP, 0, 3, handle_sync_group, rpc_for_clients),
     TEST_ROUTE(API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody),
-    TEST_ROUTE(API_DESCRIBE_CONFIGS, 1, 4, handle_describe_configs, rpc_for_clients),
 };
 
 static void handle_api_versions(struct rpc_request *request)
@@ -455,18 +437,6 @@ static int run_captured(struct strange *strange, const char *const *words, struc
 
     capture_end(errors);
     return code;
-}
-
-static void records_that_retention_will_remove_are_told(void **state)
-{
-    static const char *const words[] = {"produce", "t", "-J", "-X", "enable.idempotence=false", NULL};
-    static const char lines[] = "{\"value\":\"v\",\"timestamp\":1000}\n{\"value\":\"v\"}\n";
-    struct strange *strange = *state;
-    struct capture errors;
-
-    assert_int_equal(run_captured(strange, words, string_of(lines), &errors), EXIT_DONE);
-    assert_int_equal(strange->stored, 2);
-    assert_non_null(strstr(errors.text, "1 of the records is older than the retention of t (retention.ms: 1d)"));
 }
 
 /* The value alone is below the limit. The record adds 9 bytes and the batch header 61. */
@@ -696,7 +666,6 @@ int test_strange_server(void)
         cmocka_unit_test_setup_teardown(an_interrupt_sends_no_half_a_line, setup, teardown),
         cmocka_unit_test_setup_teardown(an_interrupt_behind_the_end_of_the_input_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(files_are_cut_as_standard_input_is, setup, teardown),
-        cmocka_unit_test_setup_teardown(records_that_retention_will_remove_are_told, setup, teardown),
         cmocka_unit_test_setup_teardown(the_size_of_a_rejected_record_includes_its_overhead, setup, teardown),
         cmocka_unit_test_setup_teardown(consume_follows_a_log_whose_start_has_moved, setup, teardown),
         cmocka_unit_test_setup_teardown(without_a_leader_the_timeout_holds, setup, teardown),

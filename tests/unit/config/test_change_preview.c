@@ -81,6 +81,20 @@ static void only_a_tighter_limit_warns(void **state)
     assert_null(f->preview.warning);
 }
 
+static void any_retention_of_its_own_takes_the_jobs_of_a_queue(void **state)
+{
+    struct fixture *f = *state;
+
+    describe(f, "delivery.headers.enable", "true", TOPIC_CONFIG_FROM_TOPIC);
+    (void)change(f, "retention.ms", "30d");
+    assert_warns(f, "unfinished jobs");
+    (void)change(f, "retention.ms", "-1");
+    assert_null(f->preview.warning);
+    describe(f, "retention.ms", "1000", TOPIC_CONFIG_FROM_TOPIC);
+    (void)change(f, "retention.ms", "30d");
+    assert_null(f->preview.warning);
+}
+
 static void a_removed_value_uncovers_the_inherited_one(void **state)
 {
     struct fixture *f = *state;
@@ -160,6 +174,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(turning_tiering_off_warns, setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_tighter_limit_warns, setup, teardown),
+        cmocka_unit_test_setup_teardown(any_retention_of_its_own_takes_the_jobs_of_a_queue, setup, teardown),
         cmocka_unit_test_setup_teardown(a_removed_value_uncovers_the_inherited_one, setup, teardown),
         cmocka_unit_test_setup_teardown(the_policy_decides_whether_limits_delete, setup, teardown),
         cmocka_unit_test_setup_teardown(the_cluster_default_falls_back_to_hours, setup, teardown),
