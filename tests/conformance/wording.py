@@ -31,7 +31,8 @@ def changes_say_what_they_delete(world):
     expect('notes about the zone', 1, attempt(world, 'produce aged -J', text=records)[2].count('read as UTC'))
     expect_in('a start time', 'read as UTC', attempt(world, 'consume aged -e --from 2020-01-01')[2])
     expect_in('a reset', 'read as UTC', attempt(world, 'group seek aged aged --to 2020-01-01 --dry-run')[2])
-    wait_until('the estimate', HANG_SECONDS, lambda: preview('retention.ms=1d').get('estimated_deleted_records') == 3)
+    wait_until('the estimate', HANG_SECONDS, lambda: preview('retention.ms=7').get('estimated_deleted_records') == 4)
+    expect('imported records that are a day old', 0, preview('retention.ms=1d')['estimated_deleted_records'])
     for key, value in (('retention.ms', '1d'), ('retention.bytes', '0'), ('cleanup.policy', 'compact')):
         def agree(key=key, value=value):
             said = preview(f'{key}={value}')

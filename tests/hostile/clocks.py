@@ -107,7 +107,7 @@ class Clocks:
                answer['responses'][0]['partition_responses'][0]['error_code'])
 
     def ten_years(self, seconds):
-        """As in Kafka retention compares the wall clock with the times of records: with seven days all of it is old."""
+        """All clocks agree, so with seven days of retention everything is old."""
         self.jump(seconds)
         for topic in ('appended', 'kept'):
             expect(f'where {topic} begins', 0, self.start_of(topic))

@@ -21,10 +21,10 @@ HOUR_SECONDS = 3600
 
 
 class Watched(Cluster):
-    def __init__(self, suite, name, nodes, controllers=1):
+    def __init__(self, suite, name, nodes, controllers=1, settings=None):
         super().__init__(suite, name, controllers, nodes,
                          {'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 2,
-                          'share.coordinator.state.topic.num.partitions': 3})
+                          'share.coordinator.state.topic.num.partitions': 3, **(settings or {})})
         for server in self.servers:
             server.settings['http.port'] = free_port()
 
@@ -88,10 +88,10 @@ def queue_metrics(suite):
 
 def jobs_and_retention(suite):
     with Watched(suite, 'queue-retention', 1) as cluster:
-        cluster.run('queue', 'create', 'jobs', '-p', 1, '--backoff', '15m')
+        cluster.run('queue', 'create', 'jobs', '-p', 1, '--backoff', '15m', '--config', 'retention.bytes=1')
         cluster.send('jobs', 1, 30)
         cluster.run('consume', 'jobs', '--queue', '-c', 1, '--ack', 'release')
-        cluster.await_queue(0, backlog=1, retention_used_ratio=0.178)
+        cluster.await_queue(0, backlog=1, retention_used_ratio=1)
         cluster.restart_nodes()
         cluster.send('jobs', 10, 2)
         cluster.run('topic', 'trim', 'jobs', '--before', 5, '--yes')
@@ -114,6 +114,44 @@ def jobs_and_retention(suite):
         cluster.await_queue(1, backlog=4)
         cluster.run('group', 'delete-offsets', 'jobs', 'jobs', '--yes')
         cluster.await_sum('millrace_queue_backlog', None)
+
+
+def unfinished_jobs_stay(suite):
+    def jobs(name):
+        return cluster.run('consume', name, '--exit').split()
+
+    def await_retention():
+        """Twice, because a queue's records go only after its position has been looked up."""
+        for _ in range(2):
+            cluster.run('produce', 'brief', input='gone\n')
+            await_equal('the jobs under an explicit retention', [], lambda: jobs('brief'))
+
+    settings = {'log.retention.ms': 300, 'log.retention.check.interval.ms': 100}
+    with Watched(suite, 'unfinished-jobs', 1, settings=settings) as cluster:
+        cluster.run('queue', 'create', 'brief', '-p', 1, '--config', 'retention.ms=300')
+        for name in 'jobs', 'later', 'grown':
+            cluster.run('queue', 'create', name, '-p', 1)
+        cluster.run('topic', 'grow', 'grown', '--partitions', 2)
+        cluster.run('produce', 'grown', '-p', 1, input='new\n')
+        cluster.run('produce', 'jobs', input='a\nb\nc\n')
+        cluster.run('consume', 'jobs', '--queue', '-c', 1)
+        # The queue's start offset passes a job that is not due yet.
+        cluster.run('produce', 'later', '--delay', '1h', input='scheduled\n')
+        cluster.run('produce', 'later', input='now\n')
+        cluster.run('consume', 'later', '--queue', '-c', 1)
+        shims = [Shim(server) for server in cluster.servers]
+        for server in cluster.servers:
+            server.stop()
+        for shim in shims:
+            shim.set_clock(2 * HOUR_SECONDS)
+        cluster.start()
+        await_retention()
+        await_equal('the unfinished jobs', ['b', 'c'], lambda: jobs('jobs'))
+        expect('the other queues', [['scheduled', 'now'], ['new']], [jobs('later'), jobs('grown')])
+        cluster.run('consume', 'later', '--queue', '-c', 1)
+        cluster.run('queue', 'delete', 'jobs', '--keep-topics', '--yes')
+        cluster.run('group', 'delete', 'grown', '--yes')
+        await_equal('finished and deleted queues', [[], [], []], lambda: [*map(jobs, ('later', 'jobs', 'grown'))])
 
 
 def replica_metrics(suite):
@@ -219,6 +257,7 @@ def run(suite):
     suite.test('only a restart changes the start time', start_time, suite)
     suite.test('the metrics of a queue', queue_metrics, suite)
     suite.test('jobs and retention', jobs_and_retention, suite)
+    suite.test('the default retention spares unfinished jobs', unfinished_jobs_stay, suite)
     suite.test('the metrics of one replica, a dead node and a move', replica_metrics, suite)
     suite.test('the offsets of one topic are deleted', offsets_of_one_topic, suite)
     suite.test('with one replica, an acknowledged record is readable', acknowledged_is_readable, suite)

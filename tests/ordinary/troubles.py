@@ -98,7 +98,7 @@ def damaged_only_replica(team):
 
 def neglected_queue(team):
     site = team.primary
-    site.run('queue', 'create', 'emails', '-p', 1)
+    site.run('queue', 'create', 'emails', '-p', 1, '--config', 'retention.bytes=100')  # spares the only segment
     site.produce_old('emails', 7, 100)
     with firing(team, site, 'QueueStuck', 'QueueNearRetention'):
         site.run('consume', 'emails', '--queue', '-c', 7)

@@ -133,7 +133,7 @@ class Cluster:
         self.run('consume', 'orders', '--group', 'billing', '--from', 'beginning', '--exit')
         self.run('produce', 'orders', text='unread\n')
         self.run('produce', 'orders', text='x' * 1000 + '\n', check=False)  # MESSAGE_TOO_LARGE
-        self.run('queue', 'create', 'jobs', '--partitions', '2')
+        self.run('queue', 'create', 'jobs', '--partitions', '2', '--config', 'retention.bytes=1')
         old_job = json.dumps({'value': '', 'timestamp': int(time.time() - 2e5) * 1000})
         self.run('produce', 'jobs', '-J', '-p', '0', text=old_job)
         self.run('produce', 'jobs', '-J', '--delay', '5d', '-p', '1', text=old_job)

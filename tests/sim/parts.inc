@@ -15,6 +15,8 @@ PART(lossy)
 PART(access)
 
 /* Faults and thresholds. */
+PART(expiry) /* before the parts that forbid jumps of clocks, or move all clocks after the storm */
+PART(unfinished)
 PART(late)
 PART(refill)
 PART(full_disk)

@@ -15,7 +15,7 @@
 #include "tests/sim/tally.h"
 #include "tests/sim/world/nemesis.h"
 
-#define SCENE_PARTS_MAX 40
+#define SCENE_PARTS_MAX 48
 #define SCENE_SETTINGS_MAX 64
 #define SCENE_SETTING_SIZE 256
 /* The bound for recovery from a storm, in simulated time. */

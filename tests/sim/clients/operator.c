@@ -54,13 +54,15 @@ struct topic_plan {
 
 /* Clocks jump by up to an hour, which is also how far in the future records may be by default. */
 #define LENIENT "message.timestamp.after.max.ms=9223372036854775807"
+/* Part `unfinished` shortens the cluster's default. */
+#define WEEK "retention.ms=604800000"
 static const struct topic_plan plans[] = {
-    {"storm", {LENIENT, NULL}},
+    {"storm", {LENIENT, WEEK, NULL}},
     {"trim",
      {LENIENT, "segment.ms=300", "retention.bytes=20000", "retention.ms=86400000", "file.delete.delay.ms=1000", NULL}},
-    {"churn", {LENIENT, "index.interval.bytes=200", "segment.ms=200", NULL}},
+    {"churn", {LENIENT, WEEK, "index.interval.bytes=200", "segment.ms=200", NULL}},
     {KEYED_TOPIC, {LENIENT, "cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01", NULL}},
-    {"final", {LENIENT, NULL}},
+    {"final", {LENIENT, WEEK, NULL}},
 };
 
 static void operator_pause(struct operator_run *run)

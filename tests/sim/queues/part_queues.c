@@ -12,6 +12,7 @@
 #include "storage-node/replica/set/replica_set.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/mover.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/queues/queue_clients.h"
 #include "tests/sim/queues/queue_meetings.h"
 #include "tests/sim/situations.h"
@@ -209,10 +210,8 @@ static void queues_rest(struct scene *scene, void *state)
     }
     workers_delay(scene, 0);
     /* Records would wait for a clock that has jumped back. */
-    for (unsigned i = 0; jumped && i < cluster_node_count(scene->cluster); i++) {
-        const int64_t own_ms = queue_wall_ms(&part->queue, CLUSTER_NODE_ID_FIRST + (int32_t)i);
-
-        sim_clock_jump(cluster_node(scene->cluster, i), (peak_ms > world_ms ? peak_ms : world_ms) - own_ms);
+    if (jumped) {
+        clocks_set_to(scene->cluster, peak_ms > world_ms ? peak_ms : world_ms);
         part->queue.own_jumps++;
     }
 }
@@ -601,10 +600,8 @@ static bool queues_end(struct scene *scene, void *state)
     if (!queue_counts_agree(&part->admin, part->backlog, COUNTS_NS) || !queue_producer_commit(&part->producers[1])) {
         return false;
     }
-    for (unsigned i = 0; i < scene->shape.nodes; i++) {
-        sim_clock_jump(cluster_node(scene->cluster, i), 2 * BACKLOG_DELAY_MS);
-        part->queue.own_jumps++;
-    }
+    clocks_advance_by(scene->cluster, 2 * BACKLOG_DELAY_MS);
+    part->queue.own_jumps++;
     part->queue.retired = false;
     for (unsigned i = 0; i < part->consumer_count; i++) {
         client_restart(&part->consumers[i].caller);

@@ -2,12 +2,14 @@
 #include "common/rpc/offline_partitions.h"
 #include "storage-node/log/directory/tail_directory.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/tests/client_rig.h"
 #include "tests/sim/world/process.h"
 #include "wire/delete_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/elect_leaders.h"
 #include "wire/fetch.h"
+#include "wire/list_offsets.h"
 #include "wire/metadata.h"
 
 #include <stdlib.h>
@@ -17,8 +19,12 @@
 #define LOG_DIRECTORY "/data/log"
 #define PARTITION_DIRECTORY LOG_DIRECTORY "/" TOPIC "-0"
 #define SETTLE_NS (15 * NS_PER_SECOND)
-#define MONTH_MS (INT64_C(30) * 24 * 3600 * 1000)
+#define HOUR_MS INT64_C(3600000)
+#define DAY_MS (24 * HOUR_MS)
+#define MONTH_MS (30 * DAY_MS)
 #define RECORDS 3 /* in a batch, and so in a segment */
+#define APPEND_TIME "log.message.timestamp.type=LogAppendTime"
+#define CREATE_TIME "log.message.timestamp.type=CreateTime"
 #define ANY_NODE ((struct kafka_route){.kind = KAFKA_TO_ANY_NODE})
 
 ERROR_OF(delete_topics, responses->error_code)
@@ -59,7 +65,7 @@ static const struct partition_log *log_of(int at)
 
 static void begin(int16_t replicas, const char *setting)
 {
-    static const char *settings[] = {"log.message.timestamp.type=LogAppendTime",
+    static const char *settings[] = {APPEND_TIME,
                                      "log.retention.check.interval.ms=1000",
                                      "log.flush.offset.checkpoint.interval.ms=1000",
                                      "log.segment.delete.delay.ms=0",
@@ -69,8 +75,11 @@ static void begin(int16_t replicas, const char *setting)
     struct create_topics_request_topics topic = {
         .name = STRING(TOPIC), .num_partitions = 1, .replication_factor = replicas};
     const struct create_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS};
+    /* A key must not be repeated. */
+    const bool replaces = setting != NULL && strcmp(setting, CREATE_TIME) == 0;
 
-    settings[ARRAY_COUNT(settings) - 2] = setting;
+    settings[0] = replaces ? CREATE_TIME : APPEND_TIME;
+    settings[ARRAY_COUNT(settings) - 2] = replaces ? NULL : setting;
     rig = (struct rig){.topic = STRING(TOPIC), .program = {.start = rig_start, .context = &rig}};
     rig.scene.world = sim_world_create(&(struct sim_options){.seed = 1, .narrate = getenv("SIM_NARRATE") != NULL});
     rig.scene.shape = (struct cluster_options){.controllers = 1, .nodes = NODES, .loops = 2, .node_settings = settings};
@@ -140,18 +149,119 @@ static void expect_logs(int64_t start, int64_t end_offset)
 
 /* --- clocks --- */
 
-static void only_the_leaders_clock_expires_records(void **state)
+static void expect_all_to_expire_after(int64_t time_ms, int64_t end_offset)
+{
+    clocks_advance_by(rig.scene.cluster, time_ms);
+    settle();
+    expect_logs(end_offset, end_offset);
+}
+
+/* The leader's machine also runs the controller in the last variant. */
+static void one_machines_clock_expires_nothing(void **state)
+{
+    for (int variant = 0; variant < 8; variant++) {
+        const int64_t wrong_ms = variant % 2 == 0 ? MONTH_MS : -MONTH_MS;
+
+        begin(NODES, NULL);
+        struct sim_process *controller = cluster_controller(rig.scene.cluster, 0);
+        struct sim_process *const machines[][2] = {{node(0)}, {node(1)}, {controller}, {node(0), controller}};
+        struct sim_process *const *machine = machines[variant / 2];
+
+        write_batches(1);
+        for (int sign = 1; sign >= -1; sign -= 2) {
+            for (int i = 0; i < 2 && machine[i] != NULL; i++) {
+                sim_clock_jump(machine[i], sign * wrong_ms);
+            }
+            write_batches(1);
+        }
+        expect_logs(0, 3 * RECORDS);
+        expect_all_to_expire_after(2 * MONTH_MS, 3 * RECORDS);
+        end(state);
+    }
+}
+
+static void a_clock_that_is_wrong_from_the_start_expires_nothing(void **state)
 {
     (void)state;
-    begin(NODES, NULL);
+    begin(1, NULL);
     write_batches(1);
-    sim_clock_jump(node(1), MONTH_MS);
-    settle();
+    stop_all();
+    sim_clock_jump(node(0), MONTH_MS);
+    start_all();
     expect_logs(0, RECORDS);
+}
+
+static void retention_goes_on_after_a_restart_and_without_controllers(void **state)
+{
+    (void)state;
+    begin(1, "log.retention.ms=70000");
+    write_batches(1);
+    stop_all();
+    start_all();
+    sim_process_crash(cluster_controller(rig.scene.cluster, 0), SIM_KILL);
     sim_clock_jump(node(0), MONTH_MS);
     settle();
-    expect_logs(RECORDS, RECORDS);
-    assert_int_equal(partition_log_size(log_of(2)), 0);
+    assert_int_equal(partition_log_start_offset(log_of(0)), 0);
+    settle();
+    assert_int_equal(partition_log_start_offset(log_of(0)), RECORDS);
+}
+
+/* --- old timestamps --- */
+
+static void an_import_ages_from_its_append_on_every_replica(void **state)
+{
+    (void)state;
+    begin(NODES, CREATE_TIME);
+    cluster_stop(rig.scene.cluster, node(2));
+    settle();
+    produce(&rig, 0, RECORDS, 0);
+    for (int i = 0; i < 2; i++) {
+        sim_process_crash(node(i), SIM_POWER_CUT);
+    }
+    clocks_advance_by(rig.scene.cluster, 6 * DAY_MS);
+    start_all();
+    expect_logs(0, RECORDS);
+    /* The replica that has copied the records six days late becomes the leader. */
+    for (int i = 0; i < 2; i++) {
+        cluster_stop(rig.scene.cluster, node(i));
+        settle();
+    }
+    assert_int_equal(row().leader, replica_ids[2]);
+    assert_int_equal(partition_log_start_offset(log_of(2)), 0);
+    clocks_advance_by(rig.scene.cluster, DAY_MS + HOUR_MS);
+    settle();
+    assert_int_equal(partition_log_start_offset(log_of(2)), RECORDS);
+}
+
+static void an_import_beside_a_clock_that_was_ahead_is_not_kept_for_ever(void **state)
+{
+    (void)state;
+    begin(1, CREATE_TIME);
+    sim_clock_jump(node(0), 100 * MONTH_MS);
+    write_batches(1);
+    sim_clock_jump(node(0), -100 * MONTH_MS);
+    settle();
+    expect_logs(0, RECORDS);
+    expect_all_to_expire_after(8 * DAY_MS, RECORDS);
+}
+
+static void a_look_up_by_time_tells_previews_about_an_import(void **state)
+{
+    struct list_offsets_request_topics_partitions asked = {.current_leader_epoch = -1, .timestamp = SIM_WALL_START_MS};
+    struct list_offsets_request_topics topic = {.name = STRING(TOPIC), .partitions = &asked, .partitions_count = 1};
+    const struct list_offsets_request request = {.replica_id = -1, .topics = &topic, .topics_count = 1};
+    const struct kafka_route leader = {.kind = KAFKA_TO_LEADER, .name = STRING(TOPIC)};
+
+    (void)state;
+    begin(1, CREATE_TIME);
+    write_batches(1);
+    clocks_advance_by(rig.scene.cluster, DAY_MS);
+    write_batches(1);
+    asked.timestamp += HOUR_MS;
+    const struct list_offsets_response *response = ask(&rig, leader, API_LIST_OFFSETS, 7, &request, no_error);
+
+    assert_int_equal(response->topics->partitions->offset, -1);
+    assert_int_equal(response->topics->partitions->appended_offset, RECORDS);
 }
 
 /* --- segments that are put back --- */
@@ -366,7 +476,12 @@ static void a_name_that_was_just_deleted_is_unknown_at_first(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        TEST(only_the_leaders_clock_expires_records),
+        TEST(one_machines_clock_expires_nothing),
+        TEST(a_clock_that_is_wrong_from_the_start_expires_nothing),
+        TEST(retention_goes_on_after_a_restart_and_without_controllers),
+        TEST(an_import_ages_from_its_append_on_every_replica),
+        TEST(an_import_beside_a_clock_that_was_ahead_is_not_kept_for_ever),
+        TEST(a_look_up_by_time_tells_previews_about_an_import),
         TEST(first_segments_that_are_put_back_are_set_aside),
         TEST(last_segments_that_are_put_back_displace_no_newer_records),
         TEST(an_election_starts_a_partition_on_a_new_disk_and_spares_the_old_one),

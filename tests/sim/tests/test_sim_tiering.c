@@ -3,6 +3,7 @@
 #include "common/store/inventory.h"
 #include "common/store/marker.h"
 #include "storage-node/log/log_state.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/tests/tiering_rig.h"
 #include "tests/sim/tier/twin.h"
 #include "tests/support/sweep_stride.h"
@@ -825,6 +826,27 @@ static void turning_tiering_off_and_deleting_the_topic_leave_nothing(void **stat
     assert_int_equal(tier_tombstone_count(peek_image(site.cluster)), 0);
 }
 
+static void an_import_stays_in_the_store_for_a_whole_retention(void **state)
+{
+    const int64_t day_ms = 86400000;
+
+    (void)state;
+    configure(CONFIG_TOPIC, "retention.ms", "604800000");
+    clocks_advance_by(site.cluster, 10 * day_ms); /* the rig's timestamps stay behind */
+    wait_ns(SETTLE_NS);
+    send_records(10);
+    wait_ns(SETTLE_NS);
+    clocks_advance_by(site.cluster, 6 * day_ms);
+    wait_ns(2 * SETTLE_NS);
+    expect_starts(0, 10);
+    restart(leader_index(), SIM_POWER_CUT);
+    wait_ns(2 * SETTLE_NS);
+    assert_int_equal(pointer().start_offset, 0);
+    clocks_advance_by(site.cluster, 2 * day_ms);
+    wait_ns(2 * SETTLE_NS);
+    expect_starts(10, 10);
+}
+
 int main(int count, char **arguments)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -862,6 +884,7 @@ int main(int count, char **arguments)
         TEST(a_leader_without_the_records_rebuilds_them_from_the_objects),
         TEST(uploads_can_lag_and_stop),
         TEST(turning_tiering_off_and_deleting_the_topic_leave_nothing),
+        TEST(an_import_stays_in_the_store_for_a_whole_retention),
     };
 
     if (count > 1) {

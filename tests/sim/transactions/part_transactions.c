@@ -5,6 +5,7 @@
 #include "storage-node/node/node_private.h"
 #include "storage-node/server/shard/coordinator_route.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/groups/stable_reader.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
@@ -279,9 +280,7 @@ static bool transactions_expire(struct scene *scene, struct transactions_part *p
 {
     const uint64_t limit_ns = EXPIRED_NS + (part->transfers.count * QUESTION_NS);
 
-    for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
-        sim_clock_jump(cluster_node(scene->cluster, i), 2 * MS_PER_MINUTE * OFFSETS_RETENTION_MINUTES);
-    }
+    clocks_advance_by(scene->cluster, 2 * MS_PER_MINUTE * OFFSETS_RETENTION_MINUTES);
     scene->ledger.producers_expire = true;
     if (!admin_reaches(scene, part, ADMIN_EXPIRED, limit_ns, "offsets, transactional ids and producer ids expire")) {
         return false;

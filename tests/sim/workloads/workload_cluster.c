@@ -28,6 +28,7 @@
 #define NODES_MOST 3
 #define PRODUCERS 3
 #define CONSUMERS 2
+#define UNFINISHED_ONE_IN 8
 #define STORM_NS (20 * NS_PER_SECOND)
 #define ROT_NS (15 * NS_PER_SECOND)
 #define SMALL_STORM_NS (8 * NS_PER_SECOND)
@@ -571,7 +572,9 @@ void workload_tenants(const struct sim_options *options, struct verdict *verdict
 
 void workload_queues(const struct sim_options *options, struct verdict *verdict)
 {
-    scene_run(options, verdict, false, (const char *const[]){"queues", NULL});
+    const char *part = options->seed % UNFINISHED_ONE_IN == 0 ? "unfinished" : "queues";
+
+    scene_run(options, verdict, false, (const char *const[]){part, NULL});
 }
 
 void workload_tier(const struct sim_options *options, struct verdict *verdict)

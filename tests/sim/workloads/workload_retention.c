@@ -7,6 +7,7 @@
  *     T4 in the end it does take what is old
  */
 #include "storage-node/node/node_private.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/workloads/workload.h"
 
@@ -171,7 +172,7 @@ static void retention_leap(struct retention *retention)
     const int64_t ms = (int64_t)prng_below(retention->prng, LEAP_MS_MOST);
 
     retention->leaped_ms += ms;
-    sim_clock_jump(cluster_node(stage_cluster(retention->stage), 0), ms);
+    clocks_advance_by(stage_cluster(retention->stage), ms);
     sim_clock_jump(stage_client(retention->stage), ms);
 }
 
@@ -246,7 +247,7 @@ static bool retention_ends(struct retention *retention)
     const int64_t end = topic->end;
 
     retention->leaped_ms += RETENTION_MS + SEGMENT_MS;
-    sim_clock_jump(cluster_node(stage_cluster(retention->stage), 0), RETENTION_MS + SEGMENT_MS);
+    clocks_advance_by(stage_cluster(retention->stage), RETENTION_MS + SEGMENT_MS);
     sim_clock_jump(stage_client(retention->stage), RETENTION_MS + SEGMENT_MS);
     if (!retention_cut(retention)) {
         return false;

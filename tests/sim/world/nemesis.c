@@ -509,6 +509,8 @@ static bool nemesis_may(const struct nemesis *nemesis, const struct victim *vict
 
     return nemesis->options.may[disturbance] && (victim->member || !of_members) &&
            (rots || disturbance != NEMESIS_ROT) &&
+           (disturbance != NEMESIS_JUMP || nemesis->options.jumper == NULL ||
+            victim->process == nemesis->options.jumper) &&
            (disturbance != NEMESIS_STOP ||
             (nemesis->options.stop != NULL && victim->stopped != victim->process->incarnation)) &&
            victim->disturbance == CALM && sim_process_running(victim->process) &&
@@ -528,6 +530,15 @@ bool nemesis_hold(struct nemesis *nemesis, const struct sim_process *process, en
         }
     }
     return false;
+}
+
+void nemesis_jump(struct nemesis *nemesis, struct sim_process *process, int64_t delta_ms)
+{
+    if (!nemesis->resting && nemesis->options.may[NEMESIS_JUMP]) {
+        sim_say(nemesis->world, "the clock of %s jumps by %lld ms", sim_process_name(process), (long long)delta_ms);
+        nemesis->counts[NEMESIS_JUMP]++;
+        sim_clock_jump(process, delta_ms);
+    }
 }
 
 static void nemesis_strike(void *context)

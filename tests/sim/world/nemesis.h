@@ -48,6 +48,7 @@ struct nemesis_options {
     unsigned members;
     unsigned rot_first;     /* disks rot of members from this one on */
     unsigned promise_first; /* members from this one on make the promises */
+    const struct sim_process *jumper; /* the only process whose wall clock jumps; NULL: any */
     void (*stop)(void *context, struct sim_process *process); /* NULL: no NEMESIS_STOP */
     /* Whether that member's disk may be replaced now, which happens then. NULL: no NEMESIS_NEW_DISK. */
     bool (*replace)(void *context, const struct sim_process *process);
@@ -72,6 +73,8 @@ void nemesis_relied(struct nemesis *nemesis, const struct sim_process *member);
  * process cannot take it at the moment, or the storm is without that kind. */
 bool nemesis_hold(struct nemesis *nemesis, const struct sim_process *process, enum disturbance disturbance,
                   uint64_t duration_ns);
+/* Moves the wall clock of that process, also while it is down, unless the storm is over or has no NEMESIS_JUMP. */
+void nemesis_jump(struct nemesis *nemesis, struct sim_process *process, int64_t delta_ms);
 /* Heals, resumes and starts everything, and leaves it alone from here on. */
 void nemesis_rest(struct nemesis *nemesis);
 /* No more supervision either: what goes down stays down. */

@@ -1,8 +1,9 @@
 /* What a mistake removes between two periodic backups, which are an hour apart here, can be restored. */
 #include "common/tier/backup_state.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/tests/store/store_rig.h"
 
-/* The records are from 1970, so every retention removes them. */
+/* The records are from 1970, so they age from their append, and never roll a segment by their timestamps. */
 #define SHORT_RETENTION "1000"
 #define VOLUME_BYTES UINT64_C(100000000000)
 
@@ -52,6 +53,21 @@ static void a_changed_retention_of_the_topic_waits_for_a_backup(void **state)
 
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
     expect_removed_and_restorable(rig, 7);
+}
+
+static void restored_records_stay_for_a_whole_retention(void **state)
+{
+    const int64_t day_ms = 86400000;
+    struct rig *rig = orders_with(*state, 7);
+
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", "604800000");
+    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
+    clocks_advance_by(rig->scene.cluster, 6 * day_ms);
+    restore_newest(rig);
+    clocks_advance_by(rig->scene.cluster, 2 * day_ms);
+    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
+    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
+    expect_log(rig, "old", 3, 0, 7);
 }
 
 static void a_changed_retention_of_the_cluster_waits_for_a_backup(void **state)
@@ -126,6 +142,7 @@ static void continuous_expiry_causes_few_backups(void **state)
     struct site *site = *state;
     struct rig *rig = orders_with(site, 1);
 
+    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "500");
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
     for (int second = 0; second < 60; second++) {
         produce(rig, 0, 1, 0);
@@ -138,6 +155,7 @@ static void continuous_expiry_causes_few_backups(void **state)
 /* The leader of another partition may be in a rolling restart, and make its first backup half a minute later. */
 static void expect_newest_backup_stays(struct rig *rig, int64_t records)
 {
+    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "500");
     for (int second = 0; second < 30; second++) {
         produce(rig, 0, 1, 0);
         sim_run_for(rig->scene.world, NS_PER_SECOND);
@@ -516,6 +534,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_changed_retention_of_the_topic_waits_for_a_backup),
+        TEST(restored_records_stay_for_a_whole_retention),
         TEST(a_changed_retention_of_the_cluster_waits_for_a_backup),
         TEST(a_restart_hides_no_changed_retention),
         TEST(nothing_expires_before_the_first_backup),
