@@ -5,9 +5,10 @@
  *     A2 a group with a member cannot be deleted, nor can the offsets of a topic that the member subscribes to
  *     A3 offsets expire by the rule of docs/consumer-groups.md: not earlier, and within EXPIRY_NS
  *
- * For A3 the nodes' clocks advance by hours after all other audits, so this part is the last one. */
+ * For A3 the servers' clocks advance by hours after all other audits, so this part is the last one. */
 #include "common/wire/error.h"
 #include "tests/sim/clients/caller.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/groups/offset_batch.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/world/process.h"
@@ -421,24 +422,12 @@ static bool member_move(struct group_admin *admin, bool joins)
 
 /* --- expiry --- */
 
-/* Sets the wall clocks of all nodes to `percent` of the retention time after the latest time that any of them has
+/* Sets the wall clocks of all servers to `percent` of the retention time after the latest time that any of them has
  * shown. An offset that was committed before a clock jumped back has a timestamp in the future. */
 static void clocks_advance(const struct scene *scene, int percent)
 {
-    const uint64_t now_ns = sim_now_ns(scene->world);
-    int64_t latest_ms = 0;
-
-    for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
-        const int64_t wall_ms = clock_peak_wall_ms(&cluster_node(scene->cluster, i)->clock, now_ns);
-
-        latest_ms = wall_ms > latest_ms ? wall_ms : latest_ms;
-    }
-    for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
-        struct sim_process *node = cluster_node(scene->cluster, i);
-
-        sim_clock_jump(node, latest_ms + RETENTION_MS * percent / 100 - clock_wall_ms(&node->clock, now_ns));
-    }
-    sim_say(scene->world, "the nodes' clocks advance by %d %% of offsets.retention.minutes", percent);
+    clocks_set_to(scene->cluster, clocks_peak_ms(scene->cluster) + RETENTION_MS * percent / 100);
+    sim_say(scene->world, "the servers' clocks advance by %d %% of offsets.retention.minutes", percent);
 }
 
 /* The next coordinator has only the log to tell it when the group became empty. */
