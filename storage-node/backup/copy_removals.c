@@ -13,8 +13,6 @@
 
 /* The copies that DeleteRecords of other clients than ours may cause between two periodic ones. */
 #define TRIM_COPIES_MAX 3
-/* An operator has at least so long to undo a trim of an idle partition, however short the backup interval is. */
-#define UNDO_MS THRESHOLD("backup.undo_ms", INT64_C(900000), 1000, 10000)
 /* A deletion gives open transactions so long to end. Those of Kafka Streams take a tenth of a second. */
 #define TRANSACTION_WAIT_NS (2 * NS_PER_SECOND)
 /* After so long a changed policy counts as intended, and what it removes is ordinary expiry. */
@@ -60,12 +58,6 @@ bool copy_target_is_decided(const struct copy_target *target, const struct parti
     const int64_t first = partition_log_first_unstable(partition->log, partition->high_watermark);
 
     return first < 0 || first >= target->cut_end;
-}
-
-bool copy_target_undoes_trim(const struct copy_target *target, const struct copy_extent *extent, uint64_t now_ns)
-{
-    return target->trimmed_ns > 0 && now_ns - target->trimmed_ns < (uint64_t)UNDO_MS * NS_PER_MS &&
-           extent->end == target->extent.end && extent->policy == target->extent.policy;
 }
 
 struct backup_progress copy_removals_before_deletion(struct copy_schedule *schedule, const struct partition *partition,
@@ -114,7 +106,6 @@ enum backup_outcome backups_before_trim(struct backups *backups, const struct pa
         target->copies.size > 0 && target->leader_epoch == partition->role.leader_epoch) {
         trim->copied_ms = ((const struct tier_copy *)(const void *)target->copies.data)->written_ms;
         trim->kept_ms = kept_until_ms(backups->shard, partition);
-        target->trimmed_ns = trim->manual ? now_ns : target->trimmed_ns;
         /* One time restores all partitions only if none is copied without its records before the others are copied. */
         if (trim->manual && target->finished && target->due_ns < now_ns + schedule->interval_ns / 4) {
             target->due_ns = target->whole_ns + schedule->interval_ns + (schedule->interval_ns / 4);

@@ -340,10 +340,6 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     /* `store backup` checks that the store still has the copy. A removal of records does not wait for such a check. */
     const bool requested = periodic && schedule->request > target->request;
 
-    if (may_skip && periodic && request <= target->request && copy_target_undoes_trim(target, &extent, now_ns)) {
-        target_note_whole(schedule, target, now_ns);
-        return false;
-    }
     target->request = int64_max(target->request, request);
     target->trim_copies = periodic ? 0 : target->trim_copies;
     target->extent = extent;
@@ -352,7 +348,6 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
         target_note_whole(schedule, target, now_ns);
         return false;
     }
-    target->trimmed_ns = 0;
     target->begun_ns = now_ns;
     target->damaged_object = damaged_object;
     job_start(job, target, partition->topic->name, urgent, up_to_date);

@@ -51,7 +51,6 @@ struct copy_target {
     int64_t cut_end;     /* the newest copy lacks the outcome of a transaction with removed records below it; 0: none */
     int64_t policy;      /* this and the next are as in struct copy_list, but up to date */
     int64_t policy_ms;
-    uint64_t trimmed_ns; /* of the last manual trim that had a copy; 0: there was none */
     uint64_t held_ns; /* since when retention or compaction has waited for a copy; 0: it does not */
     bool gave_up;     /* that wait has ended without a copy */
     uint64_t stuck_ns;      /* the first failure since the last object was stored; 0: there was none */
@@ -73,7 +72,5 @@ static inline bool copy_target_has_failed(const struct copy_target *target)
 void copy_target_note_policy(struct copy_target *target, const struct shard *shard, const struct partition *partition);
 /* Whether the transactions that `cut_end` stands for have ended, so that the newest copy is to be extended. */
 bool copy_target_is_decided(const struct copy_target *target, const struct partition *partition);
-/* Whether the newest copy undoes a recent manual trim, and a copy of `extent` would only lack the trimmed records. */
-bool copy_target_undoes_trim(const struct copy_target *target, const struct copy_extent *extent, uint64_t now_ns);
 
 #endif

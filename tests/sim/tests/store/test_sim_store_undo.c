@@ -268,19 +268,20 @@ static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
     assert_in_range(manifests(site, "orders"), 4, 15);
 }
 
-static void an_emptying_can_be_undone_for_many_short_intervals(void **state)
+static void an_emptying_can_be_undone_while_its_backup_is_retained(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
 
     create_topic(rig, "orders", COPIED);
+    configure(rig, CONFIG_TOPIC, "orders", RETENTION, "24000");
     grow(rig, 2, 5);
     empty_manually(rig);
-    sim_run_for(site->world, 890 * NS_PER_SECOND);
-    assert_int_equal(listed(rig, "orders").copies[0].records, 10);
-    assert_true(tier_reported_copy_ms(image_of(rig), (struct topic_partition){id_of(rig, "orders"), 0}) >
-                last_trim(rig)->copied_ms + 880000);
-    sim_run_for(site->world, 30 * NS_PER_SECOND);
+    sim_run_for(site->world, 23 * NS_PER_SECOND);
+    assert_true(stored_bytes(site, "orders", STORE_KIND_DATA) > 0);
+    assert_int_equal(listed(rig, "orders").copies[0].records, 0);
+    assert_int_equal(listed(rig, "orders").copies[1].records, 10);
+    sim_run_for(site->world, 60 * NS_PER_SECOND);
     assert_int_equal(stored_bytes(site, "orders", STORE_KIND_DATA), 0);
 }
 
@@ -312,7 +313,7 @@ int main(void)
         TEST(only_periodic_copies_read_the_retained_manifests),
         TEST(trims_do_not_displace_the_last_periodic_copy),
         TEST(the_copies_of_frequent_manual_trims_are_pruned),
-        TEST(an_emptying_can_be_undone_for_many_short_intervals),
+        TEST(an_emptying_can_be_undone_while_its_backup_is_retained),
         TEST(records_after_an_emptying_are_copied_in_time),
     };
 
