@@ -2,6 +2,7 @@
 #include "storage-node/coordinator/group/baseline_writes.h"
 
 #include "common/base/memory.h"
+#include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/undeleted_offsets.h"
@@ -95,7 +96,7 @@ static void note_reading(const struct group_coordinator *groups, struct group *g
     const struct image *image = *groups->service->image;
 
     if (image_has_safe_defaults(image)) {
-        baselines_note_reading(&group->baselines, image, topic, env_wall_ms(groups->service->env));
+        baselines_note_reading(&group->baselines, image, topic, env_latest_ms(groups->service->env));
     }
 }
 
@@ -159,7 +160,7 @@ static bool baseline_is_needed(const struct group_coordinator *groups, const str
     }
     return baseline_next_implied(baseline, NULL, image, 0) >= 0 &&
            (image_deletion_is_paused(image) ||
-            !group_offset_expired(group, &implied, env_wall_ms(groups->service->env),
+            !group_offset_expired(group, &implied, env_earliest_ms(groups->service->env),
                                   group_service_retention_ms(groups->service, baseline->topic)));
 }
 
