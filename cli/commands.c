@@ -75,6 +75,7 @@ static const struct example topic_restore_examples[] = {
 static const struct option topic_grow_options[] = {
     {"partitions", 'p', "N", "new total number of partitions"},
     DRY_OPTION,
+    YES_OPTION,
     NO_OPTION,
 };
 static const struct example topic_grow_examples[] = {
@@ -626,7 +627,8 @@ const struct command command_table[] = {
      "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
-     "The groups and queues that read the topic start at the beginning of the new partitions.",
+     "The groups and queues that read the topic start at the beginning of the new partitions.\n"
+     "Keys move to other partitions, so a compacted topic and an ordered queue need a confirmation.",
      topic_grow_options, topic_grow_examples, topic_grow_command},
     {"group ls", "", 0, 0, "List consumer groups and share groups", NULL, NULL, NULL, group_ls_command},
     {"group describe", "NAME...", 1, ARGUMENTS_ANY, "Show the members of groups and their assignments", NULL, NULL,

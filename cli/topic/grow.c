@@ -1,5 +1,7 @@
 /* millrace topic grow: adds partitions. */
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
+#include "cli/client/confirm.h"
 #include "cli/topic/topic_commands.h"
 #include "common/wire/error.h"
 #include "wire/create_partitions.h"
@@ -75,6 +77,31 @@ static bool grow_topic(struct cli *cli, struct server *server, struct string nam
     return done;
 }
 
+static bool setting_contains(struct server *server, int8_t type, struct string name, const char *key, const char *word)
+{
+    struct reply reply;
+    struct string wanted = string_of(key);
+    const struct describe_configs_response_results *result = configs_describe(server, type, name, &wanted, 1, &reply);
+    const struct string value = result != NULL ? configs_value(result, key) : STRING_NULL;
+    const bool found = value.size > 0 && memmem(value.data, value.size, word, strlen(word)) != NULL;
+
+    reply_deinit(&reply);
+    return found;
+}
+
+/* Growth sends keys to other partitions, which cannot be undone. Most topics tolerate that, but these two kinds rely on
+ * finding all records of a key in one partition. */
+static bool growth_is_confirmed(const struct cli *cli, struct server *server, struct string name)
+{
+    if (setting_contains(server, RESOURCE_TOPIC, name, "cleanup.policy", "compact")) {
+        return confirm(cli, "grow the compacted topic %.*s, whose new values and tombstones then miss the old ones",
+                       STRING_ARGS(name));
+    }
+    return !setting_contains(server, RESOURCE_GROUP, name, "share.ordering", "key") ||
+           confirm(cli, "grow the ordered queue %.*s, whose new jobs can then overtake the waiting ones of their key",
+                   STRING_ARGS(name));
+}
+
 int topic_grow_command(struct cli *cli)
 {
     int64_t partitions;
@@ -87,8 +114,10 @@ int topic_grow_command(struct cli *cli)
         return EXIT_USAGE;
     }
     struct server *server = cli_admin(cli);
-    const bool done =
-        server != NULL && grow_topic(cli, server, string_of(cli->arguments.values[0]), (int32_t)partitions);
+    const struct string name = string_of(cli->arguments.values[0]);
+    const bool done = server != NULL &&
+                      (arguments_has(&cli->arguments, "dry-run") || growth_is_confirmed(cli, server, name)) &&
+                      grow_topic(cli, server, name, (int32_t)partitions);
 
     return done ? EXIT_DONE : EXIT_FAILED;
 }

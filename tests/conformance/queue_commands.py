@@ -233,6 +233,15 @@ def create_adds_what_a_queue_lacks(suite):
               millrace(cluster, 'queue', 'create', name + '-reader', '--if-not-exists', code=1).stderr)
 
 
+def growth_that_moves_keys_needs_yes(suite):
+    cluster, queue, table = suite.cluster, create(suite, 'keyed', '-p', '1', '--ordered'), f'table-{suite.tag}'
+    millrace(cluster, 'topic', 'create', table, '-p', '1', '--config', 'cleanup.policy=compact')
+    for name, kind in ((queue, 'ordered queue'), (table, 'compacted topic')):
+        expect_in('the refusal', kind, millrace(cluster, 'topic', 'grow', name, '-p', '2', code=1).stderr)
+        millrace(cluster, 'topic', 'grow', name, '-p', '2', '--dry-run')
+        millrace(cluster, 'topic', 'grow', name, '-p', '2', '--yes')
+
+
 def counts_follow_the_topic(suite):
     cluster, name = suite.cluster, create(suite, 'grown', '-p', '1')
     millrace(cluster, 'produce', name, text='old\n' * 5)
@@ -475,4 +484,5 @@ def the_manual_works(suite):
 TESTS = (the_manual_works, life_of_a_queue, bad_options_change_nothing, describe_names_the_blocking_key,
          redrive_loses_nothing, redrive_passes_empty_dead_letters, consume_releases_what_it_cannot_acknowledge,
          redrive_returns_each_record_once, redrive_writes_only_to_topics_that_it_is_given, counts_follow_the_topic,
+         growth_that_moves_keys_needs_yes,
          create_adds_what_a_queue_lacks, consume_does_not_take_expired_records_for_the_end, acls_and_quotas)

@@ -63,7 +63,7 @@ class Open(RegistryCluster):
     def the_topic_is_guarded(self):
         pathlib.Path(self.home, 'line').write_text('key:value\n')
         for words in ('produce _schemas -K : line', 'topic trim _schemas --before end --yes',
-                      'topic empty _schemas --yes', 'topic delete _schemas --yes', 'topic grow _schemas --partitions 2',
+                      'topic empty _schemas --yes', 'topic delete _schemas --yes', 'topic grow _schemas -p 2 --yes',
                       'config unset topic _schemas cleanup.policy',
                       *(f'topic set _schemas {setting} --yes' for setting in (
                           'cleanup.policy=compact,delete', 'durability=memory',
