@@ -2,6 +2,7 @@
 #include "controller/state/default_changes.h"
 
 #include "common/base/assert.h"
+#include "common/config/cluster/queue_retention.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/safe_defaults.h"
 #include "common/config/cluster/topic_config.h"
@@ -63,6 +64,11 @@ static bool keeps_backups_longer(const struct preview *preview, const struct top
            has_default(image, topic, REPORTED_BACKUP_RETENTION);
 }
 
+static bool keeps_jobs(const struct preview *preview, const struct topic_image *topic)
+{
+    return topic_is_queue_with_default_retention(preview->decision->image, topic_image_name(topic));
+}
+
 static const struct topic_change {
     const char *name;
     const char *text;
@@ -75,6 +81,7 @@ static const struct topic_change {
     {"remote.backup.enable", "These topics are backed up to the store, and their backups stay for a day.",
      gets_backups},
     {REPORTED_BACKUP_RETENTION, "Earlier backups stay in the store for a day.", keeps_backups_longer},
+    {"retention.ms", "These queues keep their unfinished jobs beyond the retention.", keeps_jobs},
 };
 
 static struct update_features_response_defaults *add_change(struct update_features_response *response,
