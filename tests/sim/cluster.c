@@ -152,6 +152,10 @@ static struct settings *settings_create(const struct member *member)
         ASSERT(settings->count < SETTINGS_MAX);
         settings->pointers[settings->count++] = *more;
     }
+    if (!member->controls && member->number == 1 && options->first_node_setting != NULL) {
+        ASSERT(settings->count < SETTINGS_MAX);
+        settings->pointers[settings->count++] = options->first_node_setting;
+    }
     return settings;
 }
 

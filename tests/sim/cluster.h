@@ -41,6 +41,7 @@ struct cluster_options {
      * cluster's life. */
     const char *const *controller_settings;
     const char *const *node_settings;
+    const char *first_node_setting; /* overrides node_settings in the first node's file; may be NULL */
 };
 
 /* Adds the processes; none runs yet. */

@@ -59,7 +59,7 @@ static void outage_note_promises(struct outage *outage)
             /* A proposal in flight may still shrink the ISR. */
             if (leader != NULL && leader->followers != NULL && !leader->followers->asking &&
                 leader->topic->log.durability == DURABILITY_FSYNC &&
-                leader->topic->config.min_insync_replicas < row.isr_count) {
+                partition_min_isr(leader) < row.isr_count) {
                 outage->promised[outage->count++] = (struct promised_partition){id, j, leader->high_watermark};
             }
         }

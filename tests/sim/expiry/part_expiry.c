@@ -6,7 +6,7 @@
  *     E2 no replica deletes a job at or above the highest offset to which the queue was ever asked to seek
  *     E3 after the storm, all records expire, and all jobs below the last confirmed seek
  *
- * E1 compares with RETENTION_MS alone, wherever that is set. So it also covers a node that is given a shorter one. */
+ * In `unfinished`, E1 also holds although the first node's file has a far shorter retention than the others. */
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/batch/batch_builder.h"
@@ -276,6 +276,9 @@ static bool unfinished_configure(struct scene *scene, void *state)
     part->topic = LEDGER_FOREIGN_PREFIX "jobs";
     part->is_queue = true;
     scene_set(&scene->node_settings, "log.retention.ms=" RETENTION_TEXT);
+    if (scene->shape.nodes > 1) {
+        scene->shape.first_node_setting = "log.retention.ms=1";
+    }
     scene_set(&scene->node_settings, "offsets.topic.num.partitions=2");
     scene_set(&scene->node_settings, "share.coordinator.state.topic.num.partitions=2");
     return true;

@@ -195,7 +195,7 @@ static void check_resumes(struct silence *silence, const struct ledger_topic *to
     if (!watched->followed || leader == NULL) {
         return;
     }
-    if (watched->isr_count <= leader->topic->config.min_insync_replicas) {
+    if (watched->isr_count <= partition_min_isr(leader)) {
         if (row->isr_count < watched->isr_count && !victim_is_fenced(silence)) {
             sim_fail(world, "%s-%d has dropped a silent follower that its minimum needs", topic->name, index);
         }

@@ -37,6 +37,7 @@ struct rig {
     void (*job)(struct rig *rig);
     bool done;
     bool throttled; /* the client is subject to quotas */
+    bool leader_only; /* produce with acks=1 */
     struct string topic; /* of produce and commit */
     struct kafka_call call;
     struct kafka_call next;
@@ -157,7 +158,8 @@ static inline void produce_at(struct rig *rig, int32_t partition, int32_t record
     struct produce_request_topic_data_partition_data row = {.index = partition,
                                                             .records = {.data = batch.data, .size = batch.size}};
     struct produce_request_topic_data topic = {.name = rig->topic, .partition_data = &row, .partition_data_count = 1};
-    struct produce_request request = {.acks = -1, .timeout_ms = 5000, .topic_data = &topic, .topic_data_count = 1};
+    struct produce_request request = {
+        .acks = rig->leader_only ? 1 : -1, .timeout_ms = 5000, .topic_data = &topic, .topic_data_count = 1};
 
     if (producer_id != 0) {
         request.transactional_id = TRANSACTION;
