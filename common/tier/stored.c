@@ -19,6 +19,7 @@
 #define KEY_ADDRESSES STRING("owner.addresses")
 #define KEY_BACKUP STRING("backup")
 #define KEY_USED STRING(CONFIG_TIER_TOPIC_KEY)
+#define KEY_UNTIERED STRING("untiered")
 #define KEY_TOMBSTONE STRING("tombstone")
 #define KEY_POINTER STRING("pointer")
 #define KEY_UNDELETE_OFFSET STRING("undelete.offset")
@@ -267,6 +268,11 @@ int32_t tier_history(const struct image *image)
 struct string tier_owner_addresses(const struct image *image)
 {
     return get(image, cluster_resource(), KEY_ADDRESSES);
+}
+
+bool tier_was_turned_off(const struct image *image, struct uuid topic_id)
+{
+    return get(image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_UNTIERED).data != NULL;
 }
 
 bool tier_was_used(const struct image *image, struct uuid topic_id)
@@ -588,6 +594,11 @@ void tier_restore_source_store(struct record_list *records, const struct image *
 
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE,
         arena_format(records->arena, "%s %" PRId64, uuid_format(source.topic_id, id), source.before_ms));
+}
+
+void tier_turned_off_store(struct record_list *records, const struct image *image, struct uuid topic_id)
+{
+    put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_UNTIERED, STRING("1"));
 }
 
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id)

@@ -32,6 +32,8 @@ void tier_copy_list_store(struct record_list *records, const struct image *image
 void tier_restore_source_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                                struct restore_source source);
 
+/* For tier_was_turned_off. */
+void tier_turned_off_store(struct record_list *records, const struct image *image, struct uuid topic_id);
 /* For tier_was_used. A topic needs this before anything else is stored under its id. */
 void tier_used_store(struct record_list *records, const struct image *image, struct uuid topic_id);
 void tier_former_id_store(struct record_list *records, const struct image *image, struct uuid topic_id,

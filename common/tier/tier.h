@@ -53,6 +53,8 @@ bool tier_backup_is_default(const struct image *image);
 bool tier_follows_backup_default(const struct image *image, struct string topic);
 /* Whether the topic, which may be deleted, has ever had either setting, so that the store may hold objects of it. */
 bool tier_was_used(const struct image *image, struct uuid topic_id);
+/* Whether the topic was tiered and then turned that off, which permits the deletion of its tiered objects. */
+bool tier_was_turned_off(const struct image *image, struct uuid topic_id);
 /* Whether one of the topic's pointers names a manifest. */
 bool tier_has_objects(const struct image *image, const struct topic_image *topic);
 /* For how long the topic could be undeleted if it were deleted now, given its remote.undelete.ms; 0: not at all. */

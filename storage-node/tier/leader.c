@@ -264,6 +264,7 @@ static void leader_forget_log(struct tier_leader *leader)
 static struct tier_leader *leader_create(struct tier *tier, struct partition *partition, bool erase)
 {
     const struct remote_log *remote = partition->role.remote;
+    const struct image *image = tier->shard->image;
     struct tier_leader *leader = memory_alloc_zero(1, sizeof(*leader));
 
     ASSERT(!tier->stopping && tier_leader_find(partition) == NULL);
@@ -277,6 +278,11 @@ static struct tier_leader *leader_create(struct tier *tier, struct partition *pa
     leader->number = remote->pointer.sequence;
     /* At a random time, so that leaders which change more often than the interval still sweep now and then. */
     leader->sweep_ns = erase ? 0 : env_now_ns(tier->env) + (env_random(tier->env) % tier->settings.orphan_ns);
+    /* If a topic that only ever had backups has tiered objects, a restore has forgotten them, and they must stay. */
+    if (!erase && !remote->enabled && !tier_was_turned_off(image, partition->topic->id) &&
+        uuid_is_zero(tier_former_id_at(image, partition->topic->id, 0))) {
+        leader->sweep_ns = UINT64_MAX;
+    }
     list_init(&leader->waiting_link);
     list_init(&leader->proposal_link);
     list_init(&leader->start_link);

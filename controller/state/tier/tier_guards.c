@@ -198,6 +198,10 @@ void tier_table_config_set(const struct decision *decision, struct uuid topic_id
     if (tiers || copies) {
         tier_used_store(decision->records, decision->image, topic_id);
     }
+    if (string_is(config.name, ENABLE) && !tiers && topic != NULL &&
+        tier_is_enabled(decision->image, topic_image_name(topic))) {
+        tier_turned_off_store(decision->records, decision->image, topic_id);
+    }
     if ((tiers || (string_is(config.name, BACKUP) && !copies)) && topic != NULL &&
         tier_backup_is_enabled(decision->image, topic_image_name(topic))) {
         tier_table_keep_copies(decision, topic);
