@@ -33,6 +33,8 @@
 /* An offset or a group that is due has gone within this time. The jump of the clocks rolls all segments at once, and
  * a slow disk needs seconds for their syncs. */
 #define EXPIRY_NS (15 * NS_PER_SECOND)
+/* One round of heartbeats reports the clocks, and the next one tells each node what they agree on. */
+#define AGREEMENT_NS (5 * NS_PER_SECOND)
 #define SWEEPS_NS (2 * SWEEP_MS * NS_PER_MS)
 /* The last version of OffsetCommit with a retention time. */
 #define RETENTION_VERSION 4
@@ -428,6 +430,7 @@ static void clocks_advance(const struct scene *scene, int percent)
 {
     clocks_set_to(scene->cluster, clocks_peak_ms(scene->cluster) + RETENTION_MS * percent / 100);
     sim_say(scene->world, "the servers' clocks advance by %d %% of offsets.retention.minutes", percent);
+    sim_run_for(scene->world, AGREEMENT_NS);
 }
 
 /* The next coordinator has only the log to tell it when the group became empty. */

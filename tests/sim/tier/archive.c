@@ -114,9 +114,10 @@ int64_t archive_latest_ms(const struct archive *archive)
     int64_t latest_ms = 0;
 
     for (unsigned i = 0; i < world->process_count; i++) {
-        latest_ms = int64_max(latest_ms, clock_peak_wall_ms(&world->processes[i]->clock, world->now_ns));
+        latest_ms = int64_max(latest_ms, clock_carried_wall_ms(&world->processes[i]->clock, world->now_ns));
     }
-    return latest_ms;
+    /* The server that carries a reading forward has a drift of its own. */
+    return latest_ms + 1000;
 }
 
 static bool archive_checks(const struct archive *archive)

@@ -39,6 +39,13 @@ int64_t clock_peak_wall_ms(const struct sim_clock *clock, uint64_t world_ns)
     return wall_ms > clock->peak_wall_ms ? wall_ms : clock->peak_wall_ms;
 }
 
+int64_t clock_carried_wall_ms(const struct sim_clock *clock, uint64_t world_ns)
+{
+    const int64_t lead_ms = clock->peak_offset_ms - clock->wall_offset_ms;
+
+    return clock_wall_ms(clock, world_ns) + (clock->peak_wall_ms > 0 && lead_ms > 0 ? lead_ms : 0);
+}
+
 uint64_t clock_until_ns(const struct sim_clock *clock, uint64_t world_ns, uint64_t local_ns)
 {
     const uint64_t shown_ns = clock_local_ns(clock, world_ns);
@@ -71,6 +78,9 @@ void sim_clock_drift(struct sim_process *process, int32_t ppm)
 
 void sim_clock_jump(struct sim_process *process, int64_t delta_ms)
 {
+    if (process->clock.peak_wall_ms == 0 || process->clock.wall_offset_ms > process->clock.peak_offset_ms) {
+        process->clock.peak_offset_ms = process->clock.wall_offset_ms;
+    }
     process->clock.peak_wall_ms = clock_peak_wall_ms(&process->clock, process->world->now_ns);
     process->clock.wall_offset_ms += delta_ms;
 }

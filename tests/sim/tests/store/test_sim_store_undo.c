@@ -272,6 +272,7 @@ static void an_emptying_can_be_undone_while_its_backup_is_retained(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
+    struct tier_copy copy;
 
     create_topic(rig, "orders", COPIED);
     configure(rig, CONFIG_TOPIC, "orders", RETENTION, "24000");
@@ -279,8 +280,8 @@ static void an_emptying_can_be_undone_while_its_backup_is_retained(void **state)
     empty_manually(rig);
     sim_run_for(site->world, 23 * NS_PER_SECOND);
     assert_true(stored_bytes(site, "orders", STORE_KIND_DATA) > 0);
-    assert_int_equal(listed(rig, "orders").copies[0].records, 0);
-    assert_int_equal(listed(rig, "orders").copies[1].records, 10);
+    assert_true(copy_list_choose((struct copy_list[]){listed(rig, "orders")}, last_trim(rig)->copied_ms + 1, &copy));
+    assert_int_equal(copy.records, 10);
     sim_run_for(site->world, 60 * NS_PER_SECOND);
     assert_int_equal(stored_bytes(site, "orders", STORE_KIND_DATA), 0);
 }

@@ -263,7 +263,8 @@ static void step(struct model *m)
                                                       acquire, acquire,    acknowledge, acknowledge, bury,   store};
     const int64_t ms = below(m, 8);
 
-    m->time = (struct share_time){m->time.now_ns + (uint64_t)ms * NS_PER_MS, m->time.wall_ms + ms, prng_next(&m->prng), 0};
+    m->time =
+        (struct share_time){m->time.now_ns + (uint64_t)ms * NS_PER_MS, m->time.wall_ms + ms, prng_next(&m->prng), 0};
     window_tick(&m->window, &m->time);
     window_schedule(&m->window, m->scheduled, &m->time);
     if (!m->calm && below(m, 50) == 0) {
