@@ -57,7 +57,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_CLOCK_DIFFERS] = {
         "clock_differs", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
         "A server and the machine that runs the command disagree about the time by more than two seconds.",
-        "synchronize both clocks by NTP: timestamps, tokens and certificates depend on them",
+        "synchronize both clocks by NTP: timestamps, retention, tokens and certificates depend on them",
         "troubleshooting.md"},
     [PROBLEM_RESTART_PENDING] = {
         "restart_pending", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,

@@ -4,8 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 
-/* One machine may have two of the clocks. Among this many they cannot move both medians to the same side. */
-#define MEDIAN_CLOCKS_MIN 4
+/* So many nodes outvote a wrong one. The controller's clock is then left out, because it may be a node's too. */
+#define VOTING_NODES_MIN 3
 #define CONTROLLER_READING (-1)
 
 /* The buffer holds them in ascending order of their offsets. */
@@ -67,14 +67,19 @@ struct time_range cluster_clocks_compare(struct cluster_clocks *clocks, const st
     const bool alone = reading_count(clocks) == 0;
 
     readings_insert(clocks, (struct clock_reading){report->node_id, node_ms - report->monotonic_ms});
-    readings_insert(clocks, (struct clock_reading){CONTROLLER_READING, report->controller_ms - report->monotonic_ms});
-    /* The first node that finds a new controller may well be the one on its machine. */
-    if (alone && has_other_unfenced_node(image, report->node_id)) {
+    /* A single node may well be on the controller's machine. Only a cluster that can write with one node trusts it. */
+    if (alone && (image_broker_count(image) >= VOTING_NODES_MIN || has_other_unfenced_node(image, report->node_id))) {
         return (struct time_range){0};
+    }
+    const bool votes = reading_count(clocks) >= VOTING_NODES_MIN;
+
+    if (!votes) {
+        readings_insert(clocks,
+                        (struct clock_reading){CONTROLLER_READING, report->controller_ms - report->monotonic_ms});
     }
     const struct clock_reading *readings = (const void *)clocks->readings.data;
     const size_t count = reading_count(clocks);
-    const size_t outvoted = count >= MEDIAN_CLOCKS_MIN ? (count - 1) / 2 : 0;
+    const size_t outvoted = votes ? (count - 1) / 2 : 0;
     const struct time_range range = {.earliest_ms = readings[outvoted].offset_ms + report->monotonic_ms,
                                      .latest_ms = readings[count - 1 - outvoted].offset_ms + report->monotonic_ms};
 

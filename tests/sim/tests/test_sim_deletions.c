@@ -230,6 +230,10 @@ static void an_import_ages_from_its_append_on_every_replica(void **state)
     assert_int_equal(partition_log_start_offset(log_of(2)), 0);
     clocks_advance_by(rig.scene.cluster, DAY_MS + HOUR_MS);
     settle();
+    assert_int_equal(partition_log_start_offset(log_of(2)), 0); /* no second node confirms its clock */
+    sim_process_start(node(1));
+    settle();
+    assert_int_equal(row().leader, replica_ids[2]);
     assert_int_equal(partition_log_start_offset(log_of(2)), RECORDS);
 }
 

@@ -53,7 +53,7 @@ static void a_machine_with_the_controller_and_a_node_decides_nothing(void **stat
                 const struct time_range range = hear(&fixture, node, TRUE_MS, wrong_ms);
 
                 assert_in_range(TRUE_MS, range.earliest_ms, range.latest_ms);
-                assert_true(node < 4 || range.earliest_ms == range.latest_ms);
+                assert_true(node < 3 || range.earliest_ms == range.latest_ms);
             }
             end(&fixture);
         }
@@ -85,12 +85,26 @@ static void a_fenced_nodes_clock_is_forgotten(void **state)
     end(&fixture);
 }
 
+static void the_last_of_three_nodes_gets_no_range(void **state)
+{
+    struct fixture fixture;
+
+    (void)state;
+    begin(&fixture, 1);
+    maker_add_broker(&fixture.maker, 2, "host", true);
+    maker_add_broker(&fixture.maker, 3, "host", true);
+    maker_apply(&fixture.maker);
+    assert_int_equal(hear(&fixture, 1, TRUE_MS + MONTH_MS, TRUE_MS + MONTH_MS).latest_ms, 0);
+    end(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_machine_with_the_controller_and_a_node_decides_nothing),
         cmocka_unit_test(three_nodes_outvote_a_controller_that_is_behind),
         cmocka_unit_test(a_fenced_nodes_clock_is_forgotten),
+        cmocka_unit_test(the_last_of_three_nodes_gets_no_range),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
