@@ -338,7 +338,7 @@ static void upload_extend(struct copy_upload *upload, const struct partition *pa
 
     if (cut_transactions(previous) > 0 && upload->next.start_offset <= previous->end_offset &&
         upload->purged_end <= previous->end_offset &&
-        env_latest_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
+        env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
         manifest_deinit(&upload->next);
         manifest_copy(&upload->next, previous);
         upload->next.sequence = sequence;
@@ -504,7 +504,7 @@ static bool copy_is_of_former_owner(const struct copy_upload *upload, const stru
  * little ahead. A clock that was far ahead is not followed. */
 static int64_t upload_time(const struct copy_upload *upload)
 {
-    const int64_t now_ms = env_latest_ms(upload->shard->env);
+    const int64_t now_ms = env_wall_ms(upload->shard->env);
     const int64_t previous_ms = upload->previous.written_ms;
 
     return previous_ms >= now_ms && previous_ms - now_ms < COPY_CLOCK_SKEW_MS ? previous_ms + 1 : now_ms;

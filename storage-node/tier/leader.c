@@ -64,10 +64,11 @@ static bool leader_revision_is_due(const struct tier_leader *leader)
     if (!leader->check_due) {
         return false;
     }
+    struct env *env = leader->tier->env;
     const int64_t delay_ms =
         partition->topic->log.deletion_paused || !leader->tier->owns ? -1 : leader->tier->settings.delete_delay_ms;
 
-    return garbage_is_due(pointer->garbage_ms, delay_ms, env_latest_ms(leader->tier->env)) ||
+    return garbage_is_due(pointer->garbage_ms, delay_ms, env_earliest_ms(env), env_latest_ms(env)) ||
            (pointer->start_offset < pointer->end_offset && leader_may_expire(leader, pointer));
 }
 

@@ -47,7 +47,7 @@ static void revision_abandon_garbage(struct revision *revision)
 
     while (manifest->garbage_count - revision->removed > REVISION_REMOVALS_MAX &&
            garbage_is_due(manifest->garbage[revision->removed + REVISION_REMOVALS_MAX].since_ms,
-                          revision->delete_delay_ms, revision->now_ms)) {
+                          revision->delete_delay_ms, revision->earliest_ms, revision->now_ms)) {
         revision->removed++;
     }
 }
@@ -65,7 +65,7 @@ static void revision_collect(struct revision *revision, struct store *store, str
         const struct manifest_garbage *garbage = &manifest->garbage[end];
         struct store_key key;
 
-        if (!garbage_is_due(garbage->since_ms, revision->delete_delay_ms, revision->now_ms)) {
+        if (!garbage_is_due(garbage->since_ms, revision->delete_delay_ms, revision->earliest_ms, revision->now_ms)) {
             break;
         }
         if (store_name_parse(string_of(garbage->name.text), &key) && key.epoch >= revision->kept_below_epoch &&

@@ -70,10 +70,11 @@ struct revision {
     struct buffer page;
 };
 
-/* Whether garbage that has waited since `since_ms` may be deleted. A clock that was put back delays nothing. */
-static inline bool garbage_is_due(int64_t since_ms, int64_t delay_ms, int64_t now_ms)
+/* Whether garbage that has waited since `since_ms` may be deleted; the last two are the bounds of agreed_time.h. A
+ * clock that was put back delays nothing. */
+static inline bool garbage_is_due(int64_t since_ms, int64_t delay_ms, int64_t earliest_ms, int64_t latest_ms)
 {
-    return since_ms >= 0 && delay_ms >= 0 && (now_ms - since_ms >= delay_ms || since_ms - now_ms > delay_ms);
+    return since_ms >= 0 && delay_ms >= 0 && (earliest_ms - since_ms >= delay_ms || since_ms - latest_ms > delay_ms);
 }
 
 /* Blocks. After a transient failure it may be called again, and continues. */

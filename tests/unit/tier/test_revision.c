@@ -204,6 +204,7 @@ static void collect(int64_t now_ms)
     struct revision *revision = retain(-1, -1);
 
     revision->now_ms = now_ms;
+    revision->earliest_ms = now_ms;
     revision->delete_delay_ms = DELAY_MS;
     run_and_commit();
 }
