@@ -1,7 +1,7 @@
 /* When a log's records were appended, for those whose timestamps would let retention delete them early. A segment ages
  * from its newest timestamp or from this time, whichever is later. Times are env_latest_ms, and may be a minute off.
  *
- * Only the first append dates a record. Followers take the leader's times, so copying a record does not renew it. */
+ * Only the first append dates a record. Followers and mirrors take their source's times, so a copy is no younger. */
 #ifndef LOG_LOG_APPEND_TIMES_H
 #define LOG_LOG_APPEND_TIMES_H
 

@@ -9,6 +9,7 @@
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/compacted_end.h"
 #include "storage-node/log/log_damage.h"
 #include "storage-node/mirror/copy/copier_private.h"
@@ -524,6 +525,8 @@ void copy_take(struct copy *copy, const struct fetch_response_responses_partitio
                                             : copy_error_text(response.error));
     } else if (response.error != ERROR_KAFKA_STORAGE_ERROR && copy_prepare_append(copy, &log)) {
         const int64_t end = log.end;
+
+        partition_log_inherit_append_time(copy->partition->log, result->appended_ms);
         const enum status status = copy_append(copy, &log, &response);
 
         if (status == STATUS_OUT_OF_RANGE) {

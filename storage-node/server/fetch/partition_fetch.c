@@ -348,7 +348,7 @@ enum read_status partition_fetch_records(const struct partition_fetch *read, str
     }
     result->error = shard_error_of(status);
     result->has_more = result->slice.next_offset < end;
-    if (read->isolation == READ_REPLICA && result->slice.size > 0) {
+    if ((read->isolation == READ_REPLICA || read->every_batch) && result->slice.size > 0) {
         result->appended_ms = partition_log_appended_ms(log, result->slice.next_offset);
     }
     backfill_note_read(read->shard->env, &result->slice, result->has_more);

@@ -80,7 +80,7 @@ struct read_result {
     int64_t log_start_offset;
     int64_t replicated_end; /* for followers (replica_purge.h); else 0 */
     int32_t recopy_epoch;   /* likewise */
-    int64_t appended_ms;    /* likewise: partition_log_appended_ms at the end of `slice` */
+    int64_t appended_ms;    /* for followers and mirrors: partition_log_appended_ms at the end of `slice` */
     int64_t purged_end;     /* sent to followers, and to mirrors that ask for it */
     int64_t diverging_end; /* KIP-320: with diverging_epoch, where the reader must truncate */
     int64_t required_end;  /* with diverging_epoch, for followers: what a replica needs to join the ISR */
