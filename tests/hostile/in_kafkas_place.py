@@ -151,7 +151,9 @@ def unfinished_jobs_stay(suite):
         cluster.run('consume', 'later', '--queue', '-c', 1)
         cluster.run('queue', 'delete', 'jobs', '--keep-topics', '--yes')
         cluster.run('group', 'delete', 'grown', '--yes')
-        await_equal('finished and deleted queues', [[], [], []], lambda: [*map(jobs, ('later', 'jobs', 'grown'))])
+        await_equal('finished and deleted queues', [[], []], lambda: [*map(jobs, ('later', 'jobs'))])
+        await_retention()
+        expect('a queue that has lost its position, as after an undelete', ['new'], jobs('grown'))
 
 
 def replica_metrics(suite):

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/integers.h"
+#include "common/config/cluster/queue_retention.h"
 #include "common/config/cluster/safe_defaults.h"
 #include "common/metadata/features.h"
 #include "common/metadata/records.h"
@@ -93,10 +94,13 @@ static void plan_copied_setting(struct planner *planner, struct mirror_change_co
     const struct topic_plan_input *input = planner->input;
     const struct string own =
         input->exists ? image_config(input->image, CONFIG_TOPIC, input->topic->name, wanted.name) : STRING_NULL;
-    const bool is_default = string_equal(local_value(planner, wanted.name, true).text, wanted.value);
     const bool source_inherits =
         input->settings->error_code == ERROR_NONE &&
         agent_source_setting(input->settings, wanted.name.data).config_source != TOPIC_CONFIG_FROM_TOPIC;
+    /* A retention.ms of its own would let a promoted queue delete the unfinished jobs that its source keeps. */
+    const bool keeps_jobs = source_inherits && string_is(wanted.name, "retention.ms") &&
+                            image_has_safe_defaults(input->image) && topic_is_queue(input->image, input->topic->name);
+    const bool is_default = keeps_jobs || string_equal(local_value(planner, wanted.name, true).text, wanted.value);
     const bool has_value = own.data != NULL ? string_equal(own, wanted.value) : is_default;
     const bool inherits = is_default && source_inherits;
 

@@ -33,11 +33,6 @@ static void lookup_free(struct position_lookup *lookup)
     memory_free(lookup);
 }
 
-static bool state_exists(const struct share_state *state)
-{
-    return state->state_epoch > 0 || state->start_offset >= 0;
-}
-
 /* The start offset passes scheduled jobs that are not due yet. They are the ones after the stored cursor. */
 static int64_t finished_end(const struct partition *partition, const struct share_state *state)
 {
@@ -50,7 +45,7 @@ static int64_t finished_end(const struct partition *partition, const struct shar
                : start;
 }
 
-/* After an error everything stays until the next check of retention. */
+/* After an error everything stays until the next check of retention. Without a state, no job is finished. */
 static void lookup_done(struct share_state_call *call, int16_t error, const struct share_state *state)
 {
     struct position_lookup *lookup = CONTAINER_OF(call, struct position_lookup, call);
@@ -59,16 +54,7 @@ static void lookup_done(struct share_state_call *call, int16_t error, const stru
     const bool usable = error == ERROR_NONE && partition != NULL && partition->state == PARTITION_ONLINE &&
                         partition->role.leader_epoch == lookup->leader_epoch;
 
-    /* A partition that was added later has no state until a worker joins, and all its jobs are unfinished. The first
-     * partition lacks one only if the group was deleted. */
-    if (usable && !state_exists(state) && call->key.partition != 0) {
-        call->key.partition = 0;
-        share_state_send(shard->share_state, call);
-        return;
-    }
-    if (usable && !state_exists(state)) {
-        replica_set_expire_below(partition, INT64_MAX);
-    } else if (usable && call->key.partition == partition->index) {
+    if (usable) {
         replica_set_expire_below(partition, finished_end(partition, state));
     }
     lookup_free(lookup);
