@@ -42,8 +42,10 @@ static size_t scan_implied(const struct group *group, const struct image *image,
     for (const struct baseline *baseline; (baseline = map_next(&group->baselines.topics, &at)) != NULL;) {
         const struct committed_topic *committed = group_offsets_topic(&group->offsets, baseline->topic);
         const int32_t first = baseline_next_implied(baseline, committed, image, 0);
+        /* A group that has skipped earlier partitions may assign its own, and then never reads the added ones. */
+        const bool partial = committed != NULL && committed->partitions.count < (size_t)baseline->partitions;
 
-        if (first < 0 || names_have(names, count, baseline->topic)) {
+        if (first < 0 || partial || names_have(names, count, baseline->topic)) {
             continue;
         }
         if (scan->topic != NULL) {

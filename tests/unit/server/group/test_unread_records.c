@@ -138,10 +138,19 @@ static void note_added_offset(void *context, struct string group UNUSED, const s
     *(int *)context += offset->partition >= PARTITIONS && offset->offset == 0 ? 1 : 0;
 }
 
+static int added_partitions_with_lag(struct fixture *fixture)
+{
+    int added = 0;
+
+    group_service_begin_scan(service(fixture));
+    assert_false(group_service_scan_offsets(
+        service(fixture), &(struct offset_scan){.offset = note_added_offset, .context = &added}, 4 * PARTITIONS));
+    return added;
+}
+
 static void a_stopped_group_gets_its_baseline_with_the_upgrade_and_has_lag(void **state)
 {
     struct fixture *fixture = *state;
-    int added = 0;
 
     commit(fixture, 0, 5);
     add_partition(fixture, PARTITIONS);
@@ -150,10 +159,11 @@ static void a_stopped_group_gets_its_baseline_with_the_upgrade_and_has_lag(void 
     add_partition(fixture, PARTITIONS + 1);
     assert_position(fixture, PARTITIONS, -1);
     assert_position(fixture, PARTITIONS + 1, 0);
-    group_service_begin_scan(service(fixture));
-    assert_false(group_service_scan_offsets(
-        service(fixture), &(struct offset_scan){.offset = note_added_offset, .context = &added}, PARTITIONS));
-    assert_int_equal(added, 1);
+    assert_int_equal(added_partitions_with_lag(fixture), 0); /* the group may read only partitions that it chooses */
+    for (int32_t i = 1; i <= PARTITIONS; i++) {
+        commit(fixture, i, 5);
+    }
+    assert_int_equal(added_partitions_with_lag(fixture), 1);
 }
 
 static void assert_offset_lasts(struct fixture *fixture, const char *key, const char *value, uint64_t days)
