@@ -350,6 +350,7 @@ enum status controller_create(struct env *env, const struct controller_options *
     }
     recover_removals(controller->machine);
     controller->machine->balancer = balancer_create(controller->machine);
+    controller->machine->space = balancer_space(controller->machine->balancer);
     controller->machine->keeper = store_keeper_create(controller->machine, options->store, identity.cluster_id);
     make_server(controller);
     controller->creating = NULL;

@@ -109,6 +109,23 @@ int64_t balancer_partition_size(const struct balancer *balancer, struct uuid top
     return space_ledger_size(&balancer->term.space, (struct topic_partition){topic_id, index});
 }
 
+/* A topic with too few replicas must also grow on a disk that other files have filled beyond the limit. */
+static struct capacity *growth_capacity(void *balancer, struct arena *arena)
+{
+    return balancer_capacity(balancer, arena, CAPACITY_MANUAL);
+}
+
+static int64_t growth_partition_bytes(void *balancer, struct uuid topic_id, int32_t index)
+{
+    return balancer_partition_size(balancer, topic_id, index);
+}
+
+const struct growth_space *balancer_space(struct balancer *balancer)
+{
+    balancer->growth_space = (struct growth_space){growth_capacity, growth_partition_bytes, balancer};
+    return &balancer->growth_space;
+}
+
 void balancer_hurry(struct balancer *balancer)
 {
     env_timer_start(balancer->machine->env, &balancer->timer, 0);

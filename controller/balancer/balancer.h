@@ -49,6 +49,8 @@ void balancer_find_problems(const struct balancer *balancer, struct problems *pr
 /* The free space of the active nodes' log directories, in `arena`, with all reassignments of machine_newest counted.
  * Only if machine_is_active. */
 struct capacity *balancer_capacity(struct balancer *balancer, struct arena *arena, enum capacity_rule rule);
+/* This and the next function, for replicas that are added to growing topics. Valid as long as the balancer. */
+const struct growth_space *balancer_space(struct balancer *balancer);
 /* The bytes that the partition's leader last reported; -1: unknown. */
 int64_t balancer_partition_size(const struct balancer *balancer, struct uuid topic_id, int32_t index);
 

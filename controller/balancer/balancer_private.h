@@ -34,6 +34,7 @@ struct balancer {
     struct env_timer timer;
     struct balancer_settings settings; /* as of the last balancer_assess */
     struct balancer_term term;
+    struct growth_space growth_space;
     struct map history; /* the worker's while `surveying` */
     struct env_job job;
     struct survey survey;

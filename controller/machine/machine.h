@@ -35,6 +35,7 @@
 #include "controller/state/nodes/heartbeat_table.h"
 #include "controller/state/partitions/log_ends.h"
 #include "controller/state/partitions/partition_walk.h"
+#include "controller/state/topics/replica_growth.h"
 
 /* Between quorum_propose and its answer. Embedded in its owner, who keeps it until `done`. */
 struct machine_write {
@@ -146,6 +147,7 @@ struct machine {
     } upkeep;
 
     struct balancer *balancer; /* controller/balancer's, set by the owner for the request handlers; may be NULL */
+    const struct growth_space *space; /* the balancer's, set with it */
     struct store_keeper *keeper; /* likewise controller/store's; NULL without a store */
 
     struct metadata_log log;

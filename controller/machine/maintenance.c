@@ -15,6 +15,7 @@
 
 /* The retry interval after an entry could not be committed, and while the controller cannot make decisions. */
 #define RETRY_NS (100 * NS_PER_MS)
+#define ROOM_CHECK_NS (10 * NS_PER_SECOND)
 
 static void written(struct machine_write *write, enum status status)
 {
@@ -66,8 +67,8 @@ static void run(void *context)
             trace_info("internal_topics_strengthened", T_UINT("changes", records.count));
         }
     }
-    if (records.count == 0) {
-        replica_growth_continue(&decision);
+    if (records.count == 0 && replica_growth_continue(&decision, machine->space)) {
+        env_timer_start(machine->env, &machine->upkeep.timer, ROOM_CHECK_NS);
     }
     backup_default_agree(&decision);
     user_table_make_salt_secret(&decision, machine->options.secret);

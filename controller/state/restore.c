@@ -15,6 +15,7 @@
 #include "controller/state/producer_ids.h"
 #include "controller/state/tier/tier_table.h"
 #include "controller/state/topics/placement.h"
+#include "controller/state/topics/replica_growth.h"
 #include "wire/broker_heartbeat.h"
 
 #include <inttypes.h>
@@ -221,6 +222,9 @@ static void place_partition(const struct decision *decision, struct placement *p
                                                             .replica_count = count,
                                                             .replicas = replicas,
                                                             .directories = directories});
+        if (index == 0 && count < row.replica_count && image_has_safe_defaults(decision->image)) {
+            replica_growth_begin(decision, topic_id, count);
+        }
     }
 }
 

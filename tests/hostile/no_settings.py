@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 
 import wire
 from cluster import await_equal, wait_until
@@ -98,6 +99,62 @@ def an_emptied_topic_comes_back_from_the_store(suite):
     cluster.stop()
 
 
+def restored_and_undeleted_topics_grow_too(suite):
+    cluster = Plain(suite, 'successors')
+    first, *others = cluster.nodes
+    cluster.controller_servers[0].start()
+    first.start()
+    cluster.await_store()
+    cluster.run('topic', 'create', 'orders')
+    cluster.run('produce', 'orders', input='\n'.join(RECORDS))
+    cluster.run('store', 'backup')
+    cluster.run('topic', 'restore', 'orders', '--before', 'now', '--as', 'old')
+    cluster.run('topic', 'delete', 'orders', '--yes')
+    cluster.run('topic', 'undelete', 'orders')
+    for node in others:
+        node.start()
+    await_equal('the replicas in sync', [{3}, {3}], lambda: [*map(cluster.in_sync, ('orders', 'old'))])
+    cluster.stop()
+
+
+def a_failover_keeps_imports_and_unfinished_jobs(suite):
+    """The short intervals let retention run; the primary's retention differs from the standby's."""
+    def site(name, retention_ms):
+        cluster = Plain(suite, name)
+        for server in cluster.controller_servers + cluster.nodes:
+            server.settings['cluster.id'] = name.ljust(22, 'A')
+        for node in cluster.nodes:
+            node.settings.update({'log.retention.ms': retention_ms, 'log.retention.check.interval.ms': 100,
+                                  'mirror.links.dir': links})
+        return cluster.start()
+
+    def await_retention(cluster):
+        for _ in range(2):
+            cluster.run('produce', 'brief', input='1')
+            await_equal('the records of a short retention', [], lambda: cluster.records('brief'))
+
+    links = os.path.join(suite.directory, 'links')
+    os.mkdir(links)
+    primary, standby = site('primary', 500), site('standby', 400)
+    old_ms = int(time.time() * 1000) - 30 * DAY_MS
+    primary.run('queue', 'create', 'jobs', '-p', 1)
+    primary.run('topic', 'create', 'import', '--config', f'retention.ms={DAY_MS}')
+    primary.run('topic', 'create', 'brief')
+    primary.run('produce', 'jobs', input='\n'.join(RECORDS))
+    primary.run('produce', 'import', '--json',
+                input='\n'.join(json.dumps({'value': value, 'timestamp': old_ms}) for value in RECORDS))
+    with open(os.path.join(links, 'main.properties'), 'w', encoding='utf-8') as link:
+        link.write(f'bootstrap.servers={primary.bootstrap}\n')
+    standby.run('mirror', 'add', 'main', '*')
+    await_equal('the retention of the queue', '400', lambda: standby.config(standby.nodes[0], 'jobs', 'retention.ms'))
+    await_equal('the copies', [RECORDS, RECORDS], lambda: [*map(standby.records, ('import', 'jobs'))])
+    standby.run('mirror', 'failover', 'main', '--yes')
+    await_retention(standby)
+    expect('the records', [RECORDS, RECORDS], [*map(standby.records, ('import', 'jobs'))])
+    standby.stop()
+    primary.stop()
+
+
 def the_longest_retention_counts_until_the_last_restart(suite):
     cluster = Plain(suite, 'retention')
     for node, hours in zip(cluster.nodes, (90 * 24, 1), strict=False):
@@ -149,5 +206,6 @@ def an_upgrade_does_what_its_dry_run_says(suite):
 
 def run(suite):
     for step in (nodes_that_start_one_after_the_other_survive_a_lost_disk, an_emptied_topic_comes_back_from_the_store,
+                 restored_and_undeleted_topics_grow_too, a_failover_keeps_imports_and_unfinished_jobs,
                  the_longest_retention_counts_until_the_last_restart, an_upgrade_does_what_its_dry_run_says):
         suite.test(step.__name__.replace('_', ' '), step, suite)

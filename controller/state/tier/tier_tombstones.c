@@ -10,6 +10,7 @@
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/tier/final_backup.h"
 #include "controller/state/tier/restore_space.h"
+#include "controller/state/topics/replica_growth.h"
 #include "controller/state/topics/topic_table.h"
 
 #include "wire/create_topics.h"
@@ -80,7 +81,7 @@ static void bury_partition(const struct decision *decision, struct topic_partiti
 }
 
 /* The shape of the topic, from which another one can be created. */
-static struct tier_tombstone tombstone_of(const struct topic_image *topic)
+static struct tier_tombstone tombstone_of(const struct image *image, const struct topic_image *topic)
 {
     struct tier_tombstone tombstone = {.topic_id = topic_image_id(topic),
                                        .name = topic_image_name(topic),
@@ -92,6 +93,9 @@ static struct tier_tombstone tombstone_of(const struct topic_image *topic)
         tombstone.replication_factor =
             (int16_t)int64_max(tombstone.replication_factor, row.replica_count - row.removing_count);
         tombstone.leader_epoch = (int32_t)int64_max(tombstone.leader_epoch, row.leader_epoch);
+    }
+    if (replica_growth_is_pending(image, tombstone.topic_id)) {
+        tombstone.replication_factor = -1; /* so that its successor grows too */
     }
     return tombstone;
 }
@@ -105,7 +109,7 @@ int64_t tier_table_topic_deleted(const struct decision *decision, const struct t
         return 0;
     }
     const int64_t undelete_ms = purge ? 0 : undelete_ms_of(decision, topic);
-    struct tier_tombstone tombstone = tombstone_of(topic);
+    struct tier_tombstone tombstone = tombstone_of(decision->image, topic);
 
     tombstone.deleted_ms = decision->now_ms;
     tombstone.erasing = undelete_ms == 0;
@@ -444,7 +448,7 @@ static bool restore(struct tier_step *step)
     if (original == NULL) {
         return refuse_step(step, ERROR_UNKNOWN_TOPIC_ID, STRING("The topic does not exist."));
     }
-    step->tombstone = tombstone_of(original);
+    step->tombstone = tombstone_of(decision->image, original);
     if (tier_tombstone_is_visible(decision->rights, step->tombstone.name)) {
         step->result->name = arena_copy_string(decision->arena, step->tombstone.name);
     }

@@ -43,7 +43,7 @@ void internal_topics_grow(const struct decision *decision)
             struct placement placement;
 
             placement_init(&placement, image, decision->seed, decision->arena);
-            replica_growth_add(decision, &placement, strength.topic, strength.replicas_wanted);
+            replica_growth_add(decision, &placement, strength.topic, strength.replicas_wanted, NULL);
         }
     }
 }

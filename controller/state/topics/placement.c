@@ -147,6 +147,12 @@ static bool is_available(const struct placement_node *node)
     return node->active || node->returning;
 }
 
+static bool has_room(const struct placement *placement, const struct placement_node *node)
+{
+    return placement->replica_bytes <= 0 ||
+           capacity_node_room(capacity_node(placement->capacity, node->id), 0) >= placement->replica_bytes;
+}
+
 /* The best node for replica number `position` of `replication`; the leader is number 0. NULL if there is none. */
 static struct placement_node *node_choose(struct placement *placement, const int32_t *replicas, int16_t position,
                                           int16_t replication, bool active_only)
@@ -172,7 +178,7 @@ static struct placement_node *node_choose(struct placement *placement, const int
         };
 
         if (!is_open(node, replication) || (active_only && !node->active) || (position == 0 && !is_available(node)) ||
-            ids_have(replicas, position, node->id)) {
+            ids_have(replicas, position, node->id) || !has_room(placement, node)) {
             continue;
         }
         if (best == NULL || ranks_before(ranks, best_ranks)) {

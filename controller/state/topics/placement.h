@@ -40,6 +40,9 @@ struct placement {
     struct placement_node *nodes;
     struct prng prng;
     int32_t partitions_left; /* of the topic, still to be chosen; the caller may set it. 0: few or unknown */
+    /* The caller may set these two: only nodes that have room for so many bytes are chosen. */
+    const struct capacity *capacity;
+    int64_t replica_bytes;
 };
 
 /* Finds the registered nodes of the image, which is borrowed, and what they hold. Memory is the arena's. */

@@ -1,6 +1,7 @@
 /* See replica_growth.h. */
 #include "controller/state/topics/replica_growth.h"
 
+#include "common/balance/capacity.h"
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/config/cluster/safe_defaults.h"
@@ -37,6 +38,17 @@ void replica_growth_begin(const struct decision *decision, struct uuid topic_id,
     }
 }
 
+bool replica_growth_is_pending(const struct image *image, struct uuid topic_id)
+{
+    char text[MARK_SIZE];
+    size_t marks = 0;
+
+    for (int32_t replicas = 1; replicas < SAFE_REPLICAS; replicas++) {
+        marks += image_config_count(image, CONFIG_BROKER, mark_name(topic_id, replicas, text));
+    }
+    return marks > 0;
+}
+
 void replica_growth_end(const struct decision *decision, struct uuid topic_id)
 {
     char text[MARK_SIZE];
@@ -50,8 +62,27 @@ void replica_growth_end(const struct decision *decision, struct uuid topic_id)
     }
 }
 
+/* False: no node can take another replica. */
+static bool add_replica(struct placement *placement, struct partition_next *next)
+{
+    const int16_t slot = next->replica_count;
+
+    if (!placement_add(placement, slot, next->replicas, next->directories)) {
+        return false;
+    }
+    struct capacity_directory *roomy =
+        capacity_choose(capacity_node(placement->capacity, next->replicas[slot]), placement->replica_bytes);
+
+    if (roomy != NULL && placement->replica_bytes > 0) {
+        capacity_reserve(roomy, placement->replica_bytes);
+        next->directories[slot] = roomy->id;
+    }
+    next->adding[next->adding_count++] = next->replicas[next->replica_count++];
+    return true;
+}
+
 void replica_growth_add(const struct decision *decision, struct placement *placement, const struct topic_image *topic,
-                        int32_t factor)
+                        int32_t factor, const struct growth_space *space)
 {
     struct partition_rules rules = {.lost = -1};
     bool has_rules = false; /* resolving them costs more than a look at the partitions of a topic that waits */
@@ -62,15 +93,15 @@ void replica_growth_add(const struct decision *decision, struct placement *place
          decision->records->count < decision->elections_max && topic_image_partition(topic, i, &partition); i++) {
         struct partition_next next;
 
-        if (partition.leader < 0 || partition.adding_count > 0 || partition.removing_count > 0) {
+        if (partition.leader < 0 || partition.removing_count > 0) {
             continue;
         }
         partition_next_init(&next, &partition);
-        while (next.replica_count < factor &&
-               placement_add(placement, next.replica_count, next.replicas, next.directories)) {
-            next.adding[next.adding_count++] = next.replicas[next.replica_count++];
+        placement->replica_bytes =
+            space != NULL ? int64_max(space->partition_bytes(space->context, topic_image_id(topic), i), 0) : 0;
+        while (next.replica_count < factor && add_replica(placement, &next)) {
         }
-        if (next.adding_count > 0) {
+        if (next.replica_count > partition.replica_count) {
             rules = has_rules ? rules : election_rules(decision, topic);
             has_rules = true;
             rules.active = election_active(decision->image, NULL, &next);
@@ -93,7 +124,7 @@ static int32_t fewest_replicas(const struct topic_image *topic)
 
 /* A controller of the previous release deletes a topic without its mark. */
 static void grow_marked(const struct decision *decision, struct placement *placement, struct string name,
-                        int32_t factor)
+                        int32_t factor, const struct growth_space *space)
 {
     const size_t id_at = MARK_SIZE - 1 - UUID_TEXT_SIZE;
     struct uuid topic_id;
@@ -104,7 +135,7 @@ static void grow_marked(const struct decision *decision, struct placement *place
             : NULL;
 
     if (topic != NULL && fewest_replicas(topic) < factor) {
-        replica_growth_add(decision, placement, topic, factor);
+        replica_growth_add(decision, placement, topic, factor, space);
         return;
     }
     mark_store(decision, name, STRING_NULL);
@@ -113,7 +144,7 @@ static void grow_marked(const struct decision *decision, struct placement *place
     }
 }
 
-void replica_growth_continue(const struct decision *decision)
+bool replica_growth_continue(const struct decision *decision, const struct growth_space *space)
 {
     const struct image *image = decision->image;
     const int32_t factor = (int32_t)int64_min(default_replication_factor(image, decision->config), SAFE_REPLICAS);
@@ -123,10 +154,12 @@ void replica_growth_continue(const struct decision *decision)
     struct placement placement;
 
     if (first == end) {
-        return;
+        return false;
     }
     placement_init(&placement, image, decision->seed, decision->arena);
+    placement.capacity = space != NULL ? space->capacity(space->context, decision->arena) : NULL;
     for (size_t i = first; i < end && decision->records->count < decision->elections_max; i++) {
-        grow_marked(decision, &placement, image_config_resource_at(image, CONFIG_BROKER, i), factor);
+        grow_marked(decision, &placement, image_config_resource_at(image, CONFIG_BROKER, i), factor, space);
     }
+    return true;
 }

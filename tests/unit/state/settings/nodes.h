@@ -40,7 +40,7 @@ static inline void upkeep(struct fixture *fixture)
     commit(fixture);
     internal_topics_grow(decide(fixture));
     commit(fixture);
-    replica_growth_continue(decide(fixture));
+    (void)replica_growth_continue(decide(fixture), NULL);
     commit(fixture);
     backup_default_agree(decide(fixture));
     commit(fixture);

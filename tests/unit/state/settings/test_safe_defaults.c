@@ -1,6 +1,7 @@
 /* The defaults of a cluster in which nobody has set anything, and what explicit values and an upgrade make of them. */
 #include "tests/unit/state/settings/nodes.h"
 
+#include "common/balance/capacity.h"
 #include "common/config/cluster/config_describe.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/topic_config.h"
@@ -127,9 +128,7 @@ static void a_topic_grows_as_nodes_start_one_after_the_other(void **state)
     expect_config(fixture, MIN_INSYNC_REPLICAS, "1");
     start_plain(fixture, 2, 2);
     start_plain(fixture, 3, 4);
-    assert_int_equal(replicas_of(fixture, "t"), 2); /* one reassignment at a time */
-    catch_up(fixture, "t");
-    assert_int_equal(replicas_of(fixture, "t"), 3);
+    assert_int_equal(replicas_of(fixture, "t"), 3); /* although the second has not caught up */
     expect_config(fixture, MIN_INSYNC_REPLICAS, "1");
     const size_t with_mark = image_config_resource_count(fixture->image, CONFIG_BROKER);
 
@@ -138,6 +137,35 @@ static void a_topic_grows_as_nodes_start_one_after_the_other(void **state)
     assert_int_equal(replicas_of(fixture, "t"), 3);
     assert_int_equal(replicas_of(fixture, "single"), 1);
     assert_int_equal(image_config_resource_count(fixture->image, CONFIG_BROKER), with_mark - 1);
+}
+
+/* Node 2 may be filled with 800 bytes. */
+static struct capacity *small_second_node(void *context UNUSED, struct arena *arena)
+{
+    struct capacity *capacity = capacity_create(arena, CAPACITY_PERCENT_DEFAULT, CAPACITY_MANUAL);
+
+    (void)capacity_add_node(capacity, 2, &(struct capacity_report){.id = uuid_of(2), .total = 1000}, 1);
+    return capacity;
+}
+
+static int64_t large_partition(void *context UNUSED, struct uuid topic_id UNUSED, int32_t index UNUSED)
+{
+    return 500;
+}
+
+static void growth_fills_no_disk(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct growth_space space = {.capacity = small_second_node, .partition_bytes = large_partition};
+
+    start_plain(fixture, 1, 1);
+    must_create_replicated(fixture, "t", 2, -1);
+    assert_int_equal(register_with(fixture, 2, AFTER_POWER_CUT, NULL, NULL), ERROR_NONE);
+    heartbeat(fixture, 2, false, false);
+    assert_true(replica_growth_continue(decide(fixture), &space));
+    commit(fixture);
+    assert_int_equal(partition_of(fixture, "t", 0).replica_count, 2);
+    assert_int_equal(partition_of(fixture, "t", 1).replica_count, 1);
 }
 
 static void a_cancelled_growth_stays_cancelled(void **state)
@@ -350,6 +378,7 @@ int run_safe_default_tests(void)
         TEST(three_nodes_give_three_replicas_of_which_two_must_be_in_sync),
         TEST(topics_of_one_request_are_described_by_their_own_replicas),
         TEST(a_topic_grows_as_nodes_start_one_after_the_other),
+        TEST(growth_fills_no_disk),
         TEST(a_cancelled_growth_stays_cancelled),
         TEST(a_deleted_topic_leaves_no_mark),
         TEST(a_lower_factor_counts_if_no_node_is_left_with_the_default),
