@@ -346,7 +346,8 @@ static void find_deletions(struct change_preview *preview, struct arena *arena)
     }
     if (preview->warning != NULL && !of_topic) {
         warn(preview, arena, "This applies to every topic that does not override the setting",
-             preview->resource.size > 0 ? ", on this node. The number of records is unknown."
+             preview->resource.size > 0 ? ", in the partitions that this node leads, on all their replicas. The number "
+                                          "of records is unknown."
                                         : ". The number of records is unknown.");
     }
     if (preview->warning != NULL && internal != NULL) {
