@@ -532,8 +532,6 @@ def check_folder_sizes(sources):
 
 def wanted(path):
     name = os.path.basename(path)
-    if below(path, ("tests/released/1-b99b0f8",)):
-        return False  # frozen with the first release
     if kind_of(path) in WEB_KINDS:
         return name not in SKIPPED and below(path, ("controller/console/web", "tests/console"))
     return name.endswith((".c", ".h", ".py", ".sh")) or path in ("start", "check", ".ci/run")
