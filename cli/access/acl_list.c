@@ -25,10 +25,7 @@ void acl_list_add(struct acl_list *list, const struct acl *acl)
     copy.name = arena_copy_string(&list->arena, acl->name);
     copy.principal = arena_copy_string(&list->arena, acl->principal);
     copy.host = arena_copy_string(&list->arena, acl->host);
-    if (list->count == list->capacity) {
-        list->capacity = 2 * list->capacity + 16;
-        list->items = memory_resize(list->items, list->capacity, sizeof(*list->items));
-    }
+    MEMORY_GROW(list->items, list->capacity, list->count + 1);
     list->items[list->count++] = copy;
 }
 

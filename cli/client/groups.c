@@ -115,10 +115,7 @@ const struct lag_position *group_positions_find(const struct group_positions *po
 struct lag_position *group_positions_add(struct group_positions *positions, struct string topic, int32_t partition,
                                          int64_t committed)
 {
-    /* The capacity doubles whenever the count reaches a power of two. */
-    if ((positions->count & (positions->count - 1)) == 0) {
-        positions->rows = memory_resize(positions->rows, (2 * positions->count) + 1, sizeof(*positions->rows));
-    }
+    MEMORY_GROW(positions->rows, positions->capacity, positions->count + 1);
     positions->rows[positions->count] = (struct lag_position){
         .topic = {memory_copy_text(topic.data, topic.size), topic.size},
         .partition = partition,

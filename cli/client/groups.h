@@ -25,6 +25,7 @@ int16_t group_commit_error(const void *response);
 struct group_positions {
     struct lag_position *rows; /* by topic and partition; the list owns their topics */
     size_t count;
+    size_t capacity;
     struct server *coordinator; /* that has told the commits; group_topics_add clears it */
     bool partial;               /* the members' topics are unknown, so partitions without a commit may be missing */
 };

@@ -24,6 +24,7 @@ struct hot_row {
 struct hot_list {
     struct hot_row *rows;
     size_t count;
+    size_t capacity;
 };
 
 /* A server's numbers are not trusted to be in range. */
@@ -44,9 +45,7 @@ static int64_t bytes_of_share(const struct describe_cluster_response_hot_partiti
 
 static void list_add(struct hot_list *list, struct hot_row row)
 {
-    if ((list->count & (list->count + 1)) == 0) {
-        list->rows = memory_resize(list->rows, 2 * list->count + 1, sizeof(row));
-    }
+    MEMORY_GROW(list->rows, list->capacity, list->count + 1);
     list->rows[list->count++] = row;
 }
 

@@ -52,10 +52,7 @@ static void heap_sift_down(struct heap *heap, size_t place, struct heap_node *no
 
 void heap_insert(struct heap *heap, struct heap_node *node)
 {
-    if (heap->count == heap->capacity) {
-        heap->capacity = heap->capacity > 0 ? heap->capacity * 2 : 16;
-        heap->nodes = memory_resize(heap->nodes, heap->capacity, sizeof(struct heap_node *));
-    }
+    MEMORY_GROW(heap->nodes, heap->capacity, heap->count + 1);
     heap->count++;
     heap_sift_up(heap, heap->count - 1, node);
 }

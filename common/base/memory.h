@@ -13,6 +13,20 @@ void *memory_alloc(size_t size) MUST_USE;
 void *memory_alloc_zero(size_t count, size_t size) MUST_USE;
 /* Like realloc, never NULL; `count` elements of `size` bytes. */
 void *memory_resize(void *memory, size_t count, size_t size) MUST_USE;
+/* Makes room for `needed` elements in a heap array that has room for `capacity`; both are updated in place, and an
+ * empty array is NULL with capacity 0. The capacity at least doubles, so appending takes amortized constant time.
+ * Growing invalidates pointers to elements and leaves the new ones undefined. `array` and `capacity` are evaluated
+ * more than once. The caller limits `needed` so that twice as much fits the type of `capacity`. */
+#define MEMORY_GROW(array, capacity, needed)                                                                           \
+    do {                                                                                                               \
+        const size_t needed_ = (size_t)(needed);                                                                       \
+        const size_t present_ = (size_t)(capacity);                                                                    \
+                                                                                                                       \
+        if (needed_ > present_) {                                                                                      \
+            (capacity) = (__typeof__(capacity))(2 * present_ > needed_ ? 2 * present_ : needed_);                      \
+            (array) = memory_resize((array), (size_t)(capacity), sizeof(__typeof__(*(array))));                        \
+        }                                                                                                              \
+    } while (0)
 /* A copy of `size` bytes at `data`. */
 void *memory_copy(const void *data, size_t size) MUST_USE;
 /* A zero-terminated copy of `size` characters at `text`. */

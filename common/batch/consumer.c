@@ -67,11 +67,7 @@ static void aborting_begin(struct consumer *consumer, const struct consumer_limi
         if (aborting_find(consumer, producer_id) < consumer->aborting_count) {
             continue;
         }
-        if (consumer->aborting_count == consumer->aborting_capacity) {
-            consumer->aborting_capacity = consumer->aborting_capacity * 2 + 8;
-            consumer->aborting =
-                memory_resize(consumer->aborting, consumer->aborting_capacity, sizeof(*consumer->aborting));
-        }
+        MEMORY_GROW(consumer->aborting, consumer->aborting_capacity, consumer->aborting_count + 1);
         consumer->aborting[consumer->aborting_count++] = producer_id;
     }
 }

@@ -198,10 +198,7 @@ static void slots_shift(struct ordered *set, size_t from, int by)
 
 static void slot_insert(struct ordered *set, size_t slot, struct ordered_chunk *chunk)
 {
-    if (set->slot_count == set->slot_capacity) {
-        set->slot_capacity = set->slot_capacity > 0 ? set->slot_capacity * 2 : 1;
-        set->slots = memory_resize(set->slots, set->slot_capacity, sizeof(*set->slots));
-    }
+    MEMORY_GROW(set->slots, set->slot_capacity, set->slot_count + 1);
     memmove(&set->slots[slot + 1], &set->slots[slot], (set->slot_count - slot) * sizeof(*set->slots));
     set->slots[slot] = (struct ordered_slot){.chunk = chunk};
     set->slot_count++;

@@ -206,10 +206,7 @@ static void words_reserve(struct partition_chunk *chunk, uint32_t room)
 static struct partition_head *head_append(struct partition_chunk *chunk)
 {
     ASSERT(chunk->count < PARTITION_CHUNK_SIZE);
-    if (chunk->count == chunk->head_capacity) {
-        chunk->head_capacity = chunk->head_capacity > 0 ? chunk->head_capacity * 2 : 1;
-        chunk->heads = memory_resize(chunk->heads, chunk->head_capacity, sizeof(*chunk->heads));
-    }
+    MEMORY_GROW(chunk->heads, chunk->head_capacity, chunk->count + 1);
     chunk->heads[chunk->count] = (struct partition_head){0};
     return &chunk->heads[chunk->count++];
 }

@@ -24,11 +24,10 @@ void inbound_add(int descriptor, enum inbound_kind kind)
 {
     pthread_mutex_lock(&table.mutex);
     if (descriptor >= table.size) {
-        const int size = descriptor + (descriptor / 2) + 1;
+        const int before = table.size;
 
-        table.kinds = memory_resize(table.kinds, (size_t)size, 1);
-        memset(table.kinds + table.size, INBOUND_NONE, (size_t)(size - table.size));
-        table.size = size;
+        MEMORY_GROW(table.kinds, table.size, descriptor + 1);
+        memset(table.kinds + before, INBOUND_NONE, (size_t)(table.size - before));
     }
     ASSERT(table.kinds[descriptor] == INBOUND_NONE && kind != INBOUND_NONE);
     table.kinds[descriptor] = (uint8_t)kind;

@@ -32,10 +32,7 @@ static bool inventory_add(void *context, const struct store_entry *entry)
     struct store_inventory *inventory = context;
 
     ASSERT(inventory->count == 0 || strcmp(inventory->items[inventory->count - 1].name.text, entry->name) < 0);
-    if (inventory->count == inventory->capacity) {
-        inventory->capacity = (2 * inventory->capacity) + 16;
-        inventory->items = memory_resize(inventory->items, inventory->capacity, sizeof(*inventory->items));
-    }
+    MEMORY_GROW(inventory->items, inventory->capacity, inventory->count + 1);
     struct inventory_item *item = &inventory->items[inventory->count++];
 
     *item = (struct inventory_item){.size = entry->size, .written_ms = entry->written_ms};

@@ -8,8 +8,6 @@
 #include "common/base/varint.h"
 #include "common/wire/encoded_array.h"
 
-#define SPLICE_CAPACITY_MIN 8
-
 void writer_init(struct writer *writer)
 {
     *writer = (struct writer){0};
@@ -133,13 +131,7 @@ void write_raw(struct writer *writer, struct bytes value)
 
 static void splice_append(struct writer *writer, struct records records)
 {
-    if (writer->splice_count == writer->splice_capacity) {
-        const size_t capacity =
-            writer->splice_capacity == 0 ? SPLICE_CAPACITY_MIN : writer->splice_capacity * 2;
-
-        writer->splices = memory_resize(writer->splices, capacity, sizeof(struct splice));
-        writer->splice_capacity = capacity;
-    }
+    MEMORY_GROW(writer->splices, writer->splice_capacity, writer->splice_count + 1);
     writer->splices[writer->splice_count] = (struct splice){.at = writer->buffer.size, .records = records};
     writer->splice_count++;
     writer->spliced_size += records.size;

@@ -91,10 +91,7 @@ void metadata_log_append(struct metadata_log *log, struct bytes batch, int64_t e
     if (block == NULL || block->capacity - block->size < batch.size) {
         block = add_block(log, batch.size);
     }
-    if (block->mark_count == block->mark_capacity) {
-        block->mark_capacity = block->mark_capacity == 0 ? 64 : 2 * block->mark_capacity;
-        block->marks = memory_resize(block->marks, block->mark_capacity, sizeof(*block->marks));
-    }
+    MEMORY_GROW(block->marks, block->mark_capacity, block->mark_count + 1);
     block->marks[block->mark_count++] =
         (struct metadata_mark){.base_offset = log->end_offset, .index = index, .place = block->size};
     memcpy(block->data + block->size, batch.data, batch.size);

@@ -15,17 +15,13 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 
-#define CORE_EFFECTS_MIN 32
 #define CORE_APPLY_BYTES THRESHOLD("quorum.apply_bytes", (size_t)256 * 1024, 200, 4000)
 
 struct core_effect *core_effect(struct core *core, enum core_effect_kind kind)
 {
     struct core_effect *effect;
 
-    if (core->effect_count == core->effect_capacity) {
-        core->effect_capacity = core->effect_capacity == 0 ? CORE_EFFECTS_MIN : core->effect_capacity * 2;
-        core->effects = memory_resize(core->effects, core->effect_capacity, sizeof(struct core_effect));
-    }
+    MEMORY_GROW(core->effects, core->effect_capacity, core->effect_count + 1);
     effect = &core->effects[core->effect_count++];
     *effect = (struct core_effect){.kind = kind};
     return effect;

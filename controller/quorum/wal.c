@@ -69,10 +69,7 @@ void wal_segment_path(const struct wal *wal, uint64_t number, char path[DISK_PAT
 
 void wal_segment_add(struct wal *wal, uint64_t number)
 {
-    if (wal->segment_count == wal->segment_capacity) {
-        wal->segment_capacity = wal->segment_capacity == 0 ? 8 : wal->segment_capacity * 2;
-        wal->segments = memory_resize(wal->segments, wal->segment_capacity, sizeof(struct wal_segment));
-    }
+    MEMORY_GROW(wal->segments, wal->segment_capacity, wal->segment_count + 1);
     wal->segments[wal->segment_count++] = (struct wal_segment){.number = number};
 }
 
@@ -385,10 +382,7 @@ enum status wal_flush_now(struct wal *wal)
 
 static void wal_queue(struct wal *wal, struct wal_item item)
 {
-    if (wal->item_count == wal->item_capacity) {
-        wal->item_capacity = wal->item_capacity == 0 ? 32 : wal->item_capacity * 2;
-        wal->items = memory_resize(wal->items, wal->item_capacity, sizeof(struct wal_item));
-    }
+    MEMORY_GROW(wal->items, wal->item_capacity, wal->item_count + 1);
     wal->items[wal->item_count++] = item;
     env_at_turn_end(wal->options.env, &wal->hook);
 }

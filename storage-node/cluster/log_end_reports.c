@@ -31,10 +31,7 @@ void log_end_reports_add(struct log_end_reports *queue, const struct log_end_rep
     if (queue->count >= LOG_END_REPORTS_MAX + 2 * replicas) {
         log_end_reports_forget(queue);
     }
-    if (queue->count == queue->capacity) {
-        queue->capacity = queue->capacity > 0 ? queue->capacity * 2 : 16;
-        queue->ends = memory_resize(queue->ends, queue->capacity, sizeof(*queue->ends));
-    }
+    MEMORY_GROW(queue->ends, queue->capacity, queue->count + 1);
     queue->ends[queue->count++] = *end;
 }
 

@@ -26,10 +26,7 @@ static void scan_append(struct shard_commits *share, struct lag_row row)
 {
     const struct lag_row *last;
 
-    if (share->count == share->capacity) {
-        share->capacity = share->capacity > 0 ? 2 * share->capacity : 64;
-        share->rows = memory_resize(share->rows, share->capacity, sizeof(*share->rows));
-    }
+    MEMORY_GROW(share->rows, share->capacity, share->count + 1);
     last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     row.group = last != NULL && string_equal(last->group, row.group) ? last->group
                                                                      : arena_copy_string(&share->arena, row.group);

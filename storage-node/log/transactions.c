@@ -16,10 +16,7 @@ static void log_transaction_completed(struct partition_log *log, const struct co
     const int64_t first_open = producer_state_first_open(&log->producers);
     struct log_transactions *list = &log->transactions;
 
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity > 0 ? list->capacity * 2 : 4;
-        list->completed = memory_resize(list->completed, list->capacity, sizeof(*list->completed));
-    }
+    MEMORY_GROW(list->completed, list->capacity, list->count + 1);
     list->completed[list->count] = *completed;
     list->completed[list->count].last_stable_offset =
         first_open != OFFSET_NONE ? first_open : completed->marker_offset + 1;

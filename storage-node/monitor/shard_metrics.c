@@ -137,10 +137,7 @@ static void snapshot_end(struct shard_metrics *metrics)
 
 static void report_add_traffic(struct shard_report *report, const struct topic_traffic *traffic)
 {
-    if (report->traffic_count == report->traffic_capacity) {
-        report->traffic_capacity = report->traffic_capacity > 0 ? 2 * report->traffic_capacity : 64;
-        report->traffic = memory_resize(report->traffic, report->traffic_capacity, sizeof(*report->traffic));
-    }
+    MEMORY_GROW(report->traffic, report->traffic_capacity, report->traffic_count + 1);
     report->traffic[report->traffic_count++] = *traffic;
 }
 

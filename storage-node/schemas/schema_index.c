@@ -45,10 +45,7 @@ static void index_add(struct schema_index *index, const struct schema_definition
     if (use.topic.size > TOPIC_NAME_MAX) {
         return;
     }
-    if (index->count + 2 > index->capacity) {
-        index->capacity = (2 * index->capacity) + 2;
-        index->hashes = memory_resize(index->hashes, index->capacity, sizeof(*index->hashes));
-    }
+    MEMORY_GROW(index->hashes, index->capacity, index->count + 2);
     index->hashes[index->count++] = use_hash(&use, &(struct schema_key){.id = definition->id});
     if (!uuid_is_zero(definition->guid)) {
         index->hashes[index->count++] = use_hash(&use, &(struct schema_key){.guid = definition->guid});

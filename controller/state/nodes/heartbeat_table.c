@@ -70,10 +70,7 @@ static struct heartbeat *row_add(struct heartbeat_table *table, int32_t broker_i
 {
     const size_t at = row_lower_bound(table, broker_id);
 
-    if (table->count == table->capacity) {
-        table->capacity = table->capacity > 0 ? table->capacity * 2 : 8;
-        table->rows = memory_resize(table->rows, table->capacity, sizeof(*table->rows));
-    }
+    MEMORY_GROW(table->rows, table->capacity, table->count + 1);
     memmove(&table->rows[at + 1], &table->rows[at], (table->count - at) * sizeof(*table->rows));
     table->count++;
     return &table->rows[at];

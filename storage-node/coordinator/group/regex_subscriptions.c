@@ -56,10 +56,7 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
             !acl_view_allows(rights, ACL_DESCRIBE, ACL_TOPIC, name)) {
             continue;
         }
-        if ((size_t)matched->count == capacity) {
-            capacity = capacity > 0 ? capacity * 2 : 16;
-            matched->topics = memory_resize(matched->topics, capacity, sizeof(*matched->topics));
-        }
+        MEMORY_GROW(matched->topics, capacity, matched->count + 1);
         matched->topics[matched->count++] = name;
     }
     pattern_destroy(pattern);

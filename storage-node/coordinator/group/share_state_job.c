@@ -209,10 +209,7 @@ static void job_written(struct group_wait *written)
 
 static void job_add(struct share_job *job, const struct job_item *item)
 {
-    if (job->item_count == job->item_capacity) {
-        job->item_capacity = 2 * job->item_capacity + 16;
-        job->items = memory_resize(job->items, job->item_capacity, sizeof(*job->items));
-    }
+    MEMORY_GROW(job->items, job->item_capacity, job->item_count + 1);
     job->items[job->item_count++] = *item;
 }
 

@@ -36,10 +36,7 @@ bool transaction_outcomes_add(struct transaction_outcomes *outcomes, const struc
             }
             continue;
         }
-        if (outcomes->count == outcomes->capacity) {
-            outcomes->capacity = outcomes->capacity > 0 ? outcomes->capacity * 2 : 16;
-            outcomes->aborted = memory_resize(outcomes->aborted, outcomes->capacity, sizeof(*outcomes->aborted));
-        }
+        MEMORY_GROW(outcomes->aborted, outcomes->capacity, outcomes->count + 1);
         outcomes->aborted[outcomes->count++] = (struct aborted_records){.producer_id = entries[i].producer_id,
                                                                         .first_offset = entries[i].first_offset,
                                                                         .last_offset = entries[i].last_offset};

@@ -25,10 +25,7 @@ void epoch_cache_clear(struct epoch_cache *cache)
 
 static void epoch_cache_push(struct epoch_cache *cache, int32_t epoch, int64_t offset)
 {
-    if (cache->count == cache->capacity) {
-        cache->capacity = cache->capacity > 0 ? cache->capacity * 2 : 1;
-        cache->starts = memory_resize(cache->starts, cache->capacity, sizeof(*cache->starts));
-    }
+    MEMORY_GROW(cache->starts, cache->capacity, cache->count + 1);
     cache->starts[cache->count++] = (struct epoch_start){.offset = offset, .epoch = epoch};
 }
 

@@ -7,10 +7,7 @@
 
 void offset_list_add(struct offset_list *list, int64_t offset)
 {
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity > 0 ? list->capacity * 2 : 4;
-        list->offsets = memory_resize(list->offsets, list->capacity, sizeof(*list->offsets));
-    }
+    MEMORY_GROW(list->offsets, list->capacity, list->count + 1);
     list->offsets[list->count++] = offset;
 }
 

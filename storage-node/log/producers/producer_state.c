@@ -246,10 +246,7 @@ static struct producer *producer_touch(struct producer_state *state, int64_t id)
     if (producer != NULL && producer->touched_turn == state->turn) {
         return producer;
     }
-    if (state->undo_count == state->undo_capacity) {
-        state->undo_capacity = state->undo_capacity > 0 ? state->undo_capacity * 2 : 4;
-        state->undo = memory_resize(state->undo, state->undo_capacity, sizeof(*state->undo));
-    }
+    MEMORY_GROW(state->undo, state->undo_capacity, state->undo_count + 1);
     if (producer != NULL) {
         state->undo[state->undo_count++] = (struct producer_undo){.before = *producer, .known = true};
     } else {

@@ -100,9 +100,7 @@ static struct mirror_finding *append_finding(struct findings *findings, struct f
                                     .message = arena_copy_string(&findings->arena, string_of(text)),
                                     .index = findings->count};
     map_insert(&series->places, hash_keyed(subject.data, subject.size), place);
-    if ((findings->count & (findings->count - 1)) == 0) { /* the array doubles at each power of two */
-        findings->items = memory_resize(findings->items, (2 * findings->count) + 1, sizeof(*findings->items));
-    }
+    MEMORY_GROW(findings->items, findings->capacity, findings->count + 1);
     findings->items[findings->count] = (struct finding){.row = {.name = series->name,
                                                                 .error = series->kind != FINDING_NOTICE,
                                                                 .subject = place->subject,

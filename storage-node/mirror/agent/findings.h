@@ -39,6 +39,7 @@ struct findings {
     struct arena arena;
     struct finding *items;
     size_t count;
+    size_t capacity;
     struct finding_series *series; /* private: an index of the items */
     size_t failures; /* errors, transient or not, including the ones that were not kept */
 };

@@ -64,6 +64,7 @@ void read_result_release(struct read_result *result)
     memory_free(result->aborted);
     result->aborted = NULL;
     result->aborted_count = 0;
+    result->aborted_capacity = 0;
     memory_free(result->producers.data);
     result->producers = (struct space){0};
 }
@@ -289,11 +290,8 @@ void partition_fetch_producers(const struct partition_fetch *read, struct read_r
 static void aborted_add(void *context, int64_t producer_id, int64_t first_offset)
 {
     struct read_result *result = context;
-    const int32_t count = result->aborted_count;
 
-    if ((count & (count - 1)) == 0) {
-        result->aborted = memory_resize(result->aborted, count == 0 ? 1 : (size_t)count * 2, sizeof(*result->aborted));
-    }
+    MEMORY_GROW(result->aborted, result->aborted_capacity, result->aborted_count + 1);
     result->aborted[result->aborted_count++] =
         (struct fetch_aborted){.producer_id = producer_id, .first_offset = first_offset};
 }

@@ -91,6 +91,7 @@ struct read_result {
     int32_t preferred_replica;
     int8_t source_verdict; /* enum source_verdict: for a damaged follower, or if damage may explain diverging_epoch */
     int32_t aborted_count;
+    int32_t aborted_capacity;
     int16_t error;
     bool unconfirmed; /* with required_end: the leader may have lost its tail, and yields to a longer log */
     bool syncing;  /* the reader is at its end, and partition_awaits_own_sync */

@@ -39,10 +39,7 @@ struct topic_traffic *traffic_find(struct traffic *traffic, struct uuid topic_id
         topic = memory_alloc_zero(1, sizeof(*topic));
         topic->id = topic_id;
         map_insert(&traffic->topics, hash, topic);
-        if (traffic->count == traffic->room) {
-            traffic->room = traffic->room > 0 ? 2 * traffic->room : 16;
-            traffic->each = memory_resize(traffic->each, traffic->room, sizeof(struct topic_traffic *));
-        }
+        MEMORY_GROW(traffic->each, traffic->room, traffic->count + 1);
         traffic->each[traffic->count++] = topic;
     }
     traffic->last = topic;

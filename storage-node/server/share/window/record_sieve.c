@@ -13,9 +13,7 @@ void range_list_add(struct range_list *list, struct share_range range)
         list->items[count - 1].last = range.last;
         return;
     }
-    if ((count & (count - 1)) == 0) {
-        list->items = memory_resize(list->items, count == 0 ? 1 : 2 * count, sizeof(*list->items));
-    }
+    MEMORY_GROW(list->items, list->capacity, count + 1);
     list->items[list->count++] = range;
 }
 

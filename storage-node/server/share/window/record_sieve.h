@@ -21,6 +21,7 @@ enum sieve_verdict {
 struct range_list {
     struct share_range *items;
     size_t count;
+    size_t capacity;
 };
 
 /* Appends a range, or extends the last one if it is adjacent and has the same delivery count. */

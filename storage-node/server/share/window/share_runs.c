@@ -67,10 +67,7 @@ static struct share_run *runs_insert(struct share_window *window, const struct s
     run->range.first = first;
     run->range.last = last;
     list_init(&run->line);
-    if (window->run_count == window->run_capacity) {
-        window->run_capacity = window->run_capacity > 0 ? 2 * window->run_capacity : 8;
-        window->runs = memory_resize(window->runs, window->run_capacity, sizeof(struct share_run *));
-    }
+    MEMORY_GROW(window->runs, window->run_capacity, window->run_count + 1);
     memmove(&window->runs[index + 1], &window->runs[index], (window->run_count - index) * sizeof(struct share_run *));
     window->runs[index] = run;
     window->run_count++;
@@ -189,8 +186,7 @@ void changes_add(struct share_window *window, int64_t first, int64_t last)
         /* Merging first keeps the list as short as the state is, however long no write can start. */
         changes_merge(window);
         if (2 * window->change_count >= window->change_capacity) {
-            window->change_capacity = window->change_capacity > 0 ? 2 * window->change_capacity : 8;
-            window->changes = memory_resize(window->changes, window->change_capacity, sizeof(*window->changes));
+            MEMORY_GROW(window->changes, window->change_capacity, window->change_capacity + 1);
         }
     }
     window->changes[window->change_count++] = (struct share_range){.first = first, .last = last};

@@ -69,10 +69,7 @@ static void draft_add(struct change_draft *draft, struct share_state_batch batch
     if (first > last) {
         return;
     }
-    if ((size_t)change->batch_count == draft->capacity) {
-        draft->capacity = draft->capacity > 0 ? 2 * draft->capacity : 4;
-        change->batches = memory_resize(change->batches, draft->capacity, sizeof(*change->batches));
-    }
+    MEMORY_GROW(change->batches, draft->capacity, change->batch_count + 1);
     batch.first_offset = first;
     batch.last_offset = last;
     change->batches[change->batch_count++] = batch;
