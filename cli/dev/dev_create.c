@@ -5,6 +5,7 @@
 #include "cli/dev/dev_control.h"
 #include "cli/dev/dev_files.h"
 #include "cli/text/text.h"
+#include "common/base/url.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -119,7 +120,7 @@ static bool find_store(const struct cli *cli, const struct dev_cluster *cluster,
 
     if (given == NULL) {
         (void)snprintf(url, STORE_URL_MAX, "file://%s/store", cluster->directory);
-    } else if (strstr(given, "://") != NULL) {
+    } else if (url_parse(given).authority.data != NULL) {
         (void)snprintf(url, STORE_URL_MAX, "%s", given);
     } else if ((mkdir(given, 0700) == 0 || errno == EEXIST) && realpath(given, folder) != NULL) {
         (void)snprintf(url, STORE_URL_MAX, "file://%s", folder);

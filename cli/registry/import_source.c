@@ -2,6 +2,7 @@
  * because both may contain credentials. */
 #include "cli/registry/import_source.h"
 
+#include "common/base/url.h"
 #include "common/runtime/schema/registry.h"
 #include "common/schema/notes.h"
 
@@ -111,7 +112,7 @@ static void source_read_hidden_versions(struct source_reader *reader, struct str
     struct buffer query = {0};
 
     buffer_append_format(&query, "/schemas?subjectPrefix=");
-    registry_escape(subject, &query);
+    url_encode(subject, &query);
     const struct string of_live = schema_take_text(reader->run, &query);
     const struct string of_all = arena_format(&reader->run->arena, "%s&deleted=true", of_live.data);
     const struct json_value *all = source_get(reader, of_all, JSON_ARRAY, false);

@@ -3,6 +3,7 @@
 #include "cli/registry/schema_commands.h"
 #include "cli/registry/schema_run.h"
 #include "cli/text/text.h"
+#include "common/base/url.h"
 #include "common/json/json_deep.h"
 #include "common/json/json_text.h"
 #include "common/json/json_verbatim.h"
@@ -54,7 +55,7 @@ static int run_ls(struct schema_run *run)
     struct buffer query = {0};
 
     buffer_append_format(&query, "?%ssubjectPrefix=", arguments_has(&cli->arguments, "deleted") ? "deleted=true&" : "");
-    registry_escape(run->subject, &query);
+    url_encode(run->subject, &query);
     const struct json_value *overview = schema_require(
         schema_get(run, REGISTRY_OVERVIEW, STRING_NULL, schema_take_text(run, &query).data), "list the subjects");
 

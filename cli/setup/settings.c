@@ -4,6 +4,7 @@
 #include "cli/setup/setup.h"
 #include "cli/text/text.h"
 #include "common/base/assert.h"
+#include "common/base/url.h"
 #include "common/base/uuid.h"
 #include "common/config/properties.h"
 #include "common/runtime/runtime.h"
@@ -252,24 +253,21 @@ static void add_node_options(struct setup *setup, const char **text)
     }
 }
 
-/* Whether `text` is the prefix and then something more. */
-static bool has_scheme(const char *text, const char *prefix)
-{
-    return string_starts_with(string_of(text), string_of(prefix)) && strlen(text) > strlen(prefix);
-}
-
 static bool check_store_options(const struct arguments *arguments)
 {
     const char *url = arguments_value(arguments, "store");
     const char *endpoint = arguments_value(arguments, "store-endpoint");
-    const bool s3 = url != NULL && has_scheme(url, "s3://");
+    const struct url store = url_parse(url);
+    const struct url server = url_parse(endpoint);
+    const bool s3 = url_has_scheme(store, "s3") && store.authority.size > 0;
+    const bool folder = url_has_scheme(store, "file") && store.authority.size == 0 && store.path.size > 1;
 
-    if (url != NULL && !s3 && !has_scheme(url, "file:///")) {
+    if (url != NULL && !s3 && !folder) {
         cli_error("--store: \"%s\" is neither s3://BUCKET[/PREFIX] nor file:///PATH", url);
     } else if (!s3 && (endpoint != NULL || arguments_has(arguments, "store-region") ||
                        arguments_has(arguments, "store-credentials"))) {
         cli_error("--store-endpoint, --store-region and --store-credentials need --store s3://BUCKET");
-    } else if (endpoint != NULL && !has_scheme(endpoint, "https://") && !has_scheme(endpoint, "http://")) {
+    } else if (endpoint != NULL && (!url_is_http(server) || server.authority.size == 0)) {
         cli_error("--store-endpoint: \"%s\" is not https://HOST[:PORT]", endpoint);
     } else {
         return true;

@@ -3,6 +3,7 @@
 
 #include "common/base/encoding.h"
 #include "common/base/memory.h"
+#include "common/base/url.h"
 #include "common/sasl/jaas.h"
 #include "common/tls/tls.h"
 
@@ -11,7 +12,6 @@
 
 #define TOKEN_KEY "sasl.oauthbearer.token"
 #define TOKEN_URL_KEY "sasl.oauthbearer.token.endpoint.url"
-#define FILE_SCHEME "file:"
 /* Servers accept no more. */
 #define TOKEN_MAX 65536
 #define QUOTED_MAX 20
@@ -157,7 +157,7 @@ static struct string token_of_file(const struct sasl_identity *identity, struct 
 static enum status read_bearer(struct client_security *security, const struct property_options *given,
                                struct config_problem *problem)
 {
-    const char *url = property_options_get(given, TOKEN_URL_KEY);
+    const struct url url = url_parse(property_options_get(given, TOKEN_URL_KEY));
     struct sasl_identity *identity = &security->sasl;
     struct string token;
 
@@ -166,12 +166,12 @@ static enum status read_bearer(struct client_security *security, const struct pr
         identity->bearer_token = token_of_property;
         return STATUS_OK;
     }
-    if (url == NULL || strncmp(url, FILE_SCHEME, strlen(FILE_SCHEME)) != 0) {
+    if (!string_is(url.scheme, "file")) {
         security->hint = "millrace does not request tokens from an issuer; obtain one with the provider's own tools";
         return config_invalid(problem, "OAUTHBEARER needs a token: set " TOKEN_URL_KEY "=file:PATH or " TOKEN_KEY);
     }
     /* The further slashes of file:///PATH do not change a path. */
-    identity->name = string_of(url + strlen(FILE_SCHEME));
+    identity->name = string_of(url.scheme.data + strlen("file:"));
     identity->bearer_token = token_of_file;
     const enum status status = read_token(security->disk, identity->name.data, &security->arena, &token);
 

@@ -2,6 +2,7 @@
 #include "common/config/controller_config.h"
 
 #include "common/acl/groups.h"
+#include "common/base/url.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 #include "common/config/store_config.h"
@@ -37,9 +38,7 @@ static enum status check_registry_url(const struct config_value *value, struct a
     const char *url = value->text.data;
 
     (void)arena;
-    if (value->text.size == 0 ||
-        ((strncmp(url, "https://", strlen("https://")) == 0 || strncmp(url, "http://", strlen("http://")) == 0) &&
-         strpbrk(url, "@, ") == NULL)) {
+    if (value->text.size == 0 || (url_is_http(url_parse(url)) && strpbrk(url, "@, ") == NULL)) {
         return STATUS_OK;
     }
     return config_invalid(problem, "expected one URL, https://HOST:PORT or http://HOST:PORT, without credentials");

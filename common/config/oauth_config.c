@@ -1,11 +1,10 @@
 /* See oauth_config.h. */
 #include "common/config/oauth_config.h"
 
+#include "common/base/url.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/server_config.h"
 #include "common/sasl/jaas.h"
-
-#include <stdlib.h>
 
 #define LISTENER CONFIG_FLAG_LISTENER
 #define KEY(name) "sasl.oauthbearer." name
@@ -18,45 +17,26 @@ static const char *const handlers[] = {PACKAGE "OAuthBearerValidatorCallbackHand
                                        PACKAGE "secured.OAuthBearerValidatorCallbackHandler", "", NULL};
 static const char *const validators[] = {PACKAGE "DefaultJwtValidator", PACKAGE "BrokerJwtValidator", NULL};
 
-/* What follows `prefix` in `text`; NULL if it does not begin with that. */
-static const char *after(const char *text, const char *prefix)
+/* True for file:/PATH and file:///PATH. */
+static bool is_file_url(struct url url)
 {
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+    return string_is(url.scheme, "file") && url.authority.size == 0 && url.path.data[0] == '/';
 }
 
-/* The path of file:/PATH or file:///PATH, or NULL. */
-static const char *path_of(const char *url)
+/* The decoded path of a file URL, in `arena`; NULL for any other URL. */
+static const char *file_url_path(struct url url, struct arena *arena)
 {
-    const char *path = after(url, "file://") != NULL ? after(url, "file://") : after(url, "file:");
-
-    return path != NULL && path[0] == '/' ? path : NULL;
-}
-
-/* A copy of a URL's path with each %XX decoded; NULL for NULL. */
-static const char *decode_path(const char *path, struct arena *arena)
-{
-    char *decoded = path != NULL ? arena_need(arena, strlen(path) + 1, 1) : NULL;
-
-    for (char *to = decoded; path != NULL && *path != '\0'; path++) {
-        if (path[0] == '%' && strspn(path + 1, "0123456789abcdefABCDEF") >= 2) {
-            *to++ = (char)strtol((const char[]){path[1], path[2], '\0'}, NULL, 16);
-            path += 2;
-        } else {
-            *to++ = *path;
-        }
-    }
-    return decoded;
+    return is_file_url(url) ? url_decode(arena, url.path, false).data : NULL;
 }
 
 static enum status check_url(const struct config_value *value, struct arena *arena, struct config_problem *problem)
 {
-    const char *url = value->text.data;
-    const char *host = after(url, "https://") != NULL ? after(url, "https://") : after(url, "http://");
-    const size_t size = host != NULL ? strcspn(host, "/?#") : 0;
+    const struct url url = url_parse(value->text.data);
 
     (void)arena;
     /* DescribeConfigs shows the URL, so it must not hold a password. */
-    if (path_of(url) != NULL || (size > 0 && memchr(host, '@', size) == NULL)) {
+    if (is_file_url(url) ||
+        (url_is_http(url) && url.authority.size > 0 && memchr(url.authority.data, '@', url.authority.size) == NULL)) {
         return STATUS_OK;
     }
     return config_invalid(problem, "expected https://HOST/PATH, http://HOST/PATH or file:/PATH, without credentials");
@@ -197,7 +177,7 @@ enum status oauth_config_read(const struct config *config, struct string listene
         return config_invalid(problem, KEY("jwks.endpoint.url (listener %.*s): required for OAUTHBEARER"),
                               STRING_ARGS(listener));
     }
-    if (token_path.size > 0 && after(url.data, "https://") == NULL) {
+    if (token_path.size > 0 && !url_has_scheme(url_parse(url.data), "https")) {
         return config_invalid(problem, KEY("jwks.endpoint.token.file (listener %.*s): the key set's URL must be https"),
                               STRING_ARGS(listener));
     }
@@ -206,7 +186,7 @@ enum status oauth_config_read(const struct config *config, struct string listene
     }
     settings->keys = (struct key_source_options){
         .listener = listener,
-        .path = decode_path(path_of(url.data), arena),
+        .path = file_url_path(url_parse(url.data), arena),
         .url = url.data,
         .authorities = arena_copy_string(arena, jaas.truststore).data,
         .token_path = token_path.size > 0 ? token_path.data : NULL,

@@ -2,6 +2,7 @@
 #include "common/config/store_config.h"
 
 #include "common/base/assert.h"
+#include "common/base/url.h"
 #include "common/env/store.h"
 
 #define URL_KEY "remote.storage.url"
@@ -71,37 +72,29 @@ bool store_config_is_label(struct string text)
     return store_name_is_valid(text) && memchr(text.data, '/', text.size) == NULL;
 }
 
-/* What follows `scheme` in `text`, without a final slash; null if `text` has another scheme. */
-static struct string after_scheme(const char *text, const char *scheme)
+static struct string without_final_slash(struct string text)
 {
-    if (strncmp(text, scheme, strlen(scheme)) != 0) {
-        return STRING_NULL;
-    }
-    struct string rest = string_of(text + strlen(scheme));
-
-    rest.size -= rest.size > 0 && rest.data[rest.size - 1] == '/';
-    return rest;
+    text.size -= text.size > 0 && text.data[text.size - 1] == '/';
+    return text;
 }
 
 static bool store_url_parse(const char *text, struct arena *arena, struct store_url *url)
 {
-    const struct string path = after_scheme(text, "file://");
-    const struct string key = after_scheme(text, "s3://");
+    const struct url parts = url_parse(text);
+    const struct string path = without_final_slash(parts.path);
 
     *url = (struct store_url){.prefix = ""};
-    if (path.size > 0 && path.data[0] == '/') {
+    if (url_has_scheme(parts, "file") && parts.authority.size == 0 && path.size > 0 && path.data[0] == '/') {
         url->folder = arena_copy_string(arena, path).data;
         return true;
     }
-    if (key.data == NULL || !store_name_is_valid(key)) {
+    if (!url_has_scheme(parts, "s3") ||
+        !store_name_is_valid((struct string){parts.authority.data, parts.authority.size + path.size})) {
         return false;
     }
-    const char *slash = memchr(key.data, '/', key.size);
-    const size_t bucket_size = slash != NULL ? (size_t)(slash - key.data) : key.size;
-
-    url->bucket = arena_copy_string(arena, (struct string){.data = key.data, .size = bucket_size}).data;
-    if (slash != NULL) {
-        url->prefix = arena_format(arena, "%.*s/", (int)(key.size - bucket_size - 1), slash + 1).data;
+    url->bucket = arena_copy_string(arena, parts.authority).data;
+    if (path.size > 0) {
+        url->prefix = arena_format(arena, "%.*s/", (int)(path.size - 1), path.data + 1).data;
     }
     return true;
 }
@@ -119,7 +112,7 @@ const char *store_config_endpoint(const struct config *config, const char *name,
 {
     const char *text = store_config_text(config, name);
 
-    return text != NULL ? arena_copy_string(arena, after_scheme(text, "")).data : NULL;
+    return text != NULL ? arena_copy_string(arena, without_final_slash(string_of(text))).data : NULL;
 }
 
 static enum status check_store_endpoint(const struct config *config, const char *name, struct config_problem *problem)
@@ -130,10 +123,10 @@ static enum status check_store_endpoint(const struct config *config, const char 
     if (text == NULL) {
         return STATUS_OK;
     }
-    const struct string secure = after_scheme(text, "https://");
-    const struct string host = secure.data != NULL ? secure : after_scheme(text, "http://");
+    const struct url url = url_parse(text);
 
-    if (host.size > 0 && strspn(host.data, allowed) == host.size) {
+    if (url_is_http(url) && url.authority.size > 0 && strspn(url.authority.data, allowed) == url.authority.size &&
+        without_final_slash(url.path).size == 0) {
         return STATUS_OK;
     }
     return config_invalid(problem, "%s: expected https://HOST or http://HOST, with an optional port and without a "

@@ -1,23 +1,14 @@
 /* See registry_api.h. Problems never quote the body, because a proxy's error page may repeat the credentials. */
 #include "common/schema/registry_api.h"
 
-void registry_escape(struct string text, struct buffer *out)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        const uint8_t c = (uint8_t)text.data[i];
-        const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-                           c == '_' || c == '.';
-
-        buffer_append_format(out, plain ? "%c" : "%%%02X", c);
-    }
-}
+#include "common/base/url.h"
 
 struct string registry_target(struct arena *arena, const char *root, struct string subject, const char *rest)
 {
     struct buffer path = {0};
 
     buffer_append_format(&path, "%s%s", root, subject.data != NULL ? "/" : "");
-    registry_escape(subject, &path);
+    url_encode(subject, &path);
     const struct string target = arena_format(arena, "%.*s%s", (int)path.size, (const char *)path.data, rest);
 
     buffer_deinit(&path);
@@ -51,7 +42,7 @@ void registry_request_path(const struct schema_key *key, struct buffer *out)
         return;
     }
     buffer_append_format(out, "/subjects/");
-    registry_escape(key->subject, out);
+    url_encode(key->subject, out);
     if (key->version == SCHEMA_VERSION_LATEST) {
         buffer_append_format(out, "/versions/latest");
     } else {

@@ -11,8 +11,6 @@
 
 /* False for the subjects "", "." and "..", with which the path would name another resource. */
 bool registry_can_name(const struct schema_key *key);
-/* Appends `text` as one segment of a path, or one value of a query. */
-void registry_escape(struct string text, struct buffer *out);
 /* ROOT/SUBJECT followed by `rest`, or without the subject if that is null. */
 struct string registry_target(struct arena *arena, const char *root, struct string subject, const char *rest);
 /* Appends the path and query to GET, from the first slash on. */

@@ -2,6 +2,7 @@
 #include "controller/console/admission.h"
 
 #include "common/acl/ip_address.h"
+#include "common/base/url.h"
 #include "common/config/members.h"
 #include "common/config/oauth_config.h"
 #include "common/config/server_config.h"
@@ -76,10 +77,10 @@ static bool is_same_origin(const struct http_request *http, const char *host)
 {
     const char *origin = http_request_header(http, "Origin");
     const char *site = http_request_header(http, "Sec-Fetch-Site");
-    const char *authority = origin != NULL ? strstr(origin, "://") : NULL;
+    const char *authority = url_parse(origin).authority.data;
 
     return (site == NULL || strcmp(site, "same-origin") == 0 || strcmp(site, "none") == 0) &&
-           (origin == NULL || (authority != NULL && host != NULL && strcasecmp(authority + 3, host) == 0));
+           (origin == NULL || (authority != NULL && host != NULL && strcasecmp(authority, host) == 0));
 }
 
 bool admission_admits(const struct admission *admission, struct request *request)

@@ -2,6 +2,7 @@
 #include "common/runtime/schema/registry.h"
 
 #include "common/base/memory.h"
+#include "common/base/url.h"
 #include "common/runtime/libcurl.h"
 #include "common/schema/registry_api.h"
 
@@ -129,15 +130,12 @@ static enum status registry_find(struct schema_source *source, const struct sche
 }
 
 /* With an unescaped /, ? or # in a password, libcurl would take the user's name for the host, and send it the rest. */
-static bool is_registry_url(const char *url)
+static bool is_registry_url(const char *text)
 {
-    if (strncasecmp(url, "http://", strlen("http://")) != 0 && strncasecmp(url, "https://", strlen("https://")) != 0) {
-        return false;
-    }
-    const char *authority = strstr(url, "://") + strlen("://");
-    const size_t size = strcspn(authority, "/");
+    const struct url url = url_parse(text);
 
-    return size > 0 && strpbrk(authority, "?# ") == NULL && strchr(authority + size, '@') == NULL;
+    return url.authority.size > 0 && (strncasecmp(text, "http:", 5) == 0 || strncasecmp(text, "https:", 6) == 0) &&
+           strpbrk(text, "?# ") == NULL && strchr(url.path.data, '@') == NULL;
 }
 
 enum status registry_open(const struct registry_options *options, struct schema_source **source,

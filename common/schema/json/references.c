@@ -1,9 +1,7 @@
 /* Parses the files of a schema, and resolves $ref by the names of references, $id, anchors and JSON pointers. */
+#include "common/base/url.h"
 #include "common/json/json_text.h"
 #include "common/schema/json/model.h"
-
-#include <ctype.h>
-#include <stdlib.h>
 
 #define URI_MAX 4096
 
@@ -148,10 +146,11 @@ static struct string unescape_step(struct js_compiler *compiler, struct string s
 {
     for (size_t i = 0; i < step.size; i++) {
         const char *at = step.data + i;
+        const int escaped = url_read_escape((struct string){at, step.size - i});
         char c = *at;
 
-        if (c == '%' && i + 2 < step.size && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2])) {
-            c = (char)strtol((const char[]){at[1], at[2], 0}, NULL, 16);
+        if (escaped >= 0) {
+            c = (char)escaped;
             i += 2;
         } else if (c == '~' && i + 1 < step.size && (at[1] == '0' || at[1] == '1')) {
             c = at[1] == '0' ? '~' : '/';

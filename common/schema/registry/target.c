@@ -1,10 +1,10 @@
 /* Reads a request's path and query. A path is split before it is decoded, because a subject may contain a slash. */
 #include "common/schema/registry/pass.h"
 
+#include "common/base/url.h"
 #include "common/json/json_text.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <strings.h>
 
 #define DEFAULT_CONTEXT STRING(":.:")
@@ -21,24 +21,6 @@ static struct string target_next(struct string *rest, char separator)
 
     *rest = (struct string){rest->data + part.size, rest->size - part.size};
     return part;
-}
-
-static struct string target_decode(struct arena *arena, struct string text, char plus)
-{
-    char *decoded = arena_need(arena, text.size + 1, 1);
-    size_t size = 0;
-
-    for (size_t i = 0; i < text.size; i++) {
-        const char *at = text.data + i;
-
-        if (*at == '%' && i + 2 < text.size && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2])) {
-            decoded[size++] = (char)strtol((const char[]){at[1], at[2], '\0'}, NULL, 16);
-            i += 2;
-        } else {
-            decoded[size++] = (char)(*at == '+' ? plus : *at);
-        }
-    }
-    return (struct string){decoded, size};
 }
 
 bool pass_match(struct pass *pass, struct string path, const char *pattern)
@@ -60,8 +42,8 @@ bool pass_match(struct pass *pass, struct string path, const char *pattern)
             return false;
         }
     } while (wanted.size > 0);
-    pass->subject = subject.data != NULL ? target_decode(pass->arena, subject, '+') : subject;
-    pass->number = number.data != NULL ? target_decode(pass->arena, number, '+') : number;
+    pass->subject = subject.data != NULL ? url_decode(pass->arena, subject, false) : subject;
+    pass->number = number.data != NULL ? url_decode(pass->arena, number, false) : number;
     return true;
 }
 
@@ -71,7 +53,7 @@ struct string pass_parameter(const struct pass *pass, const char *name, size_t i
         struct string value = target_next(&rest, '&');
 
         if (string_is(target_next(&value, '='), name) && value.size > 0 && index-- == 0) {
-            return target_decode(pass->arena, (struct string){value.data + 1, value.size - 1}, ' ');
+            return url_decode(pass->arena, (struct string){value.data + 1, value.size - 1}, true);
         }
     }
     return STRING_NULL;

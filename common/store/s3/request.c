@@ -2,6 +2,7 @@
 #include "common/store/s3/request.h"
 
 #include "common/base/assert.h"
+#include "common/base/url.h"
 #include "common/store/s3/keys.h"
 
 #define ECS_AGENT "169.254.170.2"
@@ -10,16 +11,7 @@
 static void append_encoded(struct buffer *out, const char *plain, struct string value)
 {
     buffer_append(out, plain, strlen(plain));
-    for (size_t i = 0; i < value.size; i++) {
-        const uint8_t c = (uint8_t)value.data[i];
-
-        if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
-            c == '.' || c == '~') {
-            buffer_append(out, &c, 1);
-        } else {
-            buffer_append_format(out, "%%%02X", c);
-        }
-    }
+    url_encode(value, out);
 }
 
 const char *s3_default_endpoint(struct arena *arena, const char *service, const char *region)
@@ -32,15 +24,13 @@ const char *s3_default_endpoint(struct arena *arena, const char *service, const 
 /* Without a final slash. */
 static const char *bucket_url(struct arena *arena, const struct s3_bucket *bucket)
 {
-    const char *separator = strstr(bucket->endpoint, "://");
+    const struct url url = url_parse(bucket->endpoint);
 
-    ASSERT(separator != NULL);
+    ASSERT(url.authority.data != NULL);
     if (bucket->path_style) {
         return arena_format(arena, "%s/%s", bucket->endpoint, bucket->name).data;
     }
-    return arena_format(arena, "%.*s://%s.%s", (int)(separator - bucket->endpoint), bucket->endpoint, bucket->name,
-                        separator + strlen("://"))
-        .data;
+    return arena_format(arena, "%.*s://%s.%s", STRING_ARGS(url.scheme), bucket->name, url.authority.data).data;
 }
 
 const char *s3_object_url(struct arena *arena, const struct s3_bucket *bucket, const char *name)
@@ -126,8 +116,9 @@ const char *s3_container_url(struct arena *arena, const char *relative, const ch
 {
     const struct string url =
         relative != NULL ? arena_format(arena, "http://" ECS_AGENT "%s", relative) : arena_format(arena, "%s", full);
-    const bool safe = string_starts_with(url, STRING("http://")) ? begins_with_local_host(url.data + strlen("http://"))
-                                                                 : string_starts_with(url, STRING("https://"));
+    const struct url parts = url_parse(url.data);
+    const bool safe =
+        url_has_scheme(parts, "http") ? begins_with_local_host(parts.authority.data) : url_has_scheme(parts, "https");
 
     return safe && s3_is_word(url) && (relative == NULL || relative[0] == '/') ? url.data : NULL;
 }

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/url.h"
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
@@ -32,12 +33,11 @@ static const char *digest_text(const uint8_t digest[SHA256_DIGEST_LENGTH], struc
 /* Without the scheme's default port, which a proxy may drop. Sets `*path` to the rest of the URL. */
 static struct string url_host(const char *url, const char **path)
 {
-    const bool secure = string_starts_with(string_of(url), STRING("https://"));
-    const struct string port = string_of(secure ? ":443" : ":80");
-    struct string host = {.data = url + strlen(secure ? "https://" : "http://")};
+    const struct url parts = url_parse(url);
+    const struct string port = string_of(url_has_scheme(parts, "https") ? ":443" : ":80");
+    struct string host = parts.authority;
 
-    host.size = strcspn(host.data, "/");
-    *path = host.data + host.size;
+    *path = parts.path.data;
     ASSERT(**path == '/');
     if (host.size > port.size && memcmp(*path - port.size, port.data, port.size) == 0) {
         host.size -= port.size;

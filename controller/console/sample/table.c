@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/memory.h"
+#include "common/base/url.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -163,15 +164,7 @@ static void write_percent_encoded(struct json_writer *json, struct string text)
 
     buffer_init(&out);
     (void)buffer_reserve(&out, text.size);
-    for (size_t i = 0; i < text.size; i++) {
-        const unsigned char byte = (unsigned char)text.data[i];
-
-        if (isalnum(byte) || byte == '-' || byte == '_' || byte == '.') {
-            buffer_append(&out, &byte, 1);
-        } else {
-            buffer_append_format(&out, "%%%02X", byte);
-        }
-    }
+    url_encode(text, &out);
     json_string(json, (struct string){(const char *)out.data, out.size});
     buffer_deinit(&out);
 }
