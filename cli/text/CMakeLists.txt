@@ -4,7 +4,7 @@ millrace_library(cli_text
         text.c times.c zone.c
         integrity_text.c mirror_text.c
         text_file.c
-    LINK mirror acl wire batch json base)
+    LINK mirror acl wire batch json trace base)
 target_link_libraries(cli_text PUBLIC schema_codec schema json_text)
 # The tables of options leave out `repeatable` where it is false.
 target_compile_options(cli_text PUBLIC -Wno-missing-field-initializers)

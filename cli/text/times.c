@@ -2,6 +2,7 @@
 #include "cli/text/times.h"
 
 #include "common/base/duration.h"
+#include "common/trace/utc.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,19 +57,6 @@ bool duration_parse(const char *text, int64_t *ms)
     return text[0] >= '0' && text[0] <= '9' && duration_read(string_of(text), 1000, ms);
 }
 
-/* Reads exactly `count` digits and advances *at. False if there are fewer, or their value exceeds `max`. */
-static bool take_digits(const char **at, int count, int max, int *number)
-{
-    *number = 0;
-    for (int i = 0; i < count; i++) {
-        if (**at < '0' || **at > '9') {
-            return false;
-        }
-        *number = *number * 10 + (*(*at)++ - '0');
-    }
-    return *number <= max;
-}
-
 static bool take(const char **at, char c)
 {
     if (**at != c) {
@@ -78,46 +66,17 @@ static bool take(const char **at, char c)
     return true;
 }
 
-/* Days since 1970 of a date in the Gregorian calendar. Years begin in March here, so that the leap day is their last
- * day. */
-static int64_t day_number(int year, int month, int day)
-{
-    const int from_march = (month + 9) % 12;
-    const int64_t years = year - (month < 3);
-
-    return years * 365 + years / 4 - years / 100 + years / 400 + (from_march * 153 + 2) / 5 + day - 1 - 719468;
-}
-
-static bool take_date(const char **at, int64_t *ms)
-{
-    int year;
-    int month;
-    int day;
-
-    if (!take_digits(at, 4, 9999, &year) || !take(at, '-') || !take_digits(at, 2, 12, &month) || !take(at, '-') ||
-        !take_digits(at, 2, 31, &day) || month == 0 || day == 0) {
-        return false;
-    }
-    const int64_t number = day_number(year, month, day);
-    const int64_t next_month = month < 12 ? day_number(year, month + 1, 1) : day_number(year + 1, 1, 1);
-
-    *ms = number * DAY_MS;
-    return number < next_month && year >= 1970;
-}
-
 /* "HH:MM", then perhaps ":SS" and a fraction, of which milliseconds count. */
 static bool take_clock(const char **at, int64_t *ms)
 {
-    int hours;
-    int minutes;
-    int seconds = 0;
+    int64_t minutes_ms;
+    int64_t seconds_ms = 0;
     int64_t unit = 100;
 
-    if (!take_digits(at, 2, 23, &hours) || !take(at, ':') || !take_digits(at, 2, 59, &minutes) ||
-        (take(at, ':') && !take_digits(at, 2, 60, &seconds))) {
+    if (!utc_read(at, "%H:%M", &minutes_ms) || (take(at, ':') && !utc_read(at, "%S", &seconds_ms))) {
         return false;
     }
-    *ms += (int64_t)hours * HOUR_MS + (int64_t)minutes * MINUTE_MS + (int64_t)seconds * 1000;
+    *ms += minutes_ms + seconds_ms;
     if (take(at, '.') || take(at, ',')) {
         for (; **at >= '0' && **at <= '9'; (*at)++, unit /= 10) {
             *ms += (**at - '0') * unit;
@@ -130,28 +89,28 @@ static bool take_clock(const char **at, int64_t *ms)
 static bool take_zone(const char **at, int64_t *ms)
 {
     const int64_t sign = **at == '-' ? -1 : 1;
-    int hours;
-    int minutes = 0;
+    int64_t hours_ms;
+    int64_t minutes_ms = 0;
 
     *at += strcmp(*at, " UTC") == 0 ? strlen(*at) : 0;
     *at += strspn(*at, " ") == 1 && ((*at)[1] == '+' || (*at)[1] == '-') ? 1 : 0; /* as date and git print it */
     if (**at == '\0' || take(at, 'Z')) {
         return true;
     }
-    if ((!take(at, '+') && !take(at, '-')) || !take_digits(at, 2, 23, &hours)) {
+    if ((!take(at, '+') && !take(at, '-')) || !utc_read(at, "%H", &hours_ms)) {
         return false;
     }
     (void)take(at, ':');
-    if (**at != '\0' && !take_digits(at, 2, 59, &minutes)) {
+    if (**at != '\0' && !utc_read(at, "%M", &minutes_ms)) {
         return false;
     }
-    *ms -= sign * ((int64_t)hours * HOUR_MS + (int64_t)minutes * MINUTE_MS);
+    *ms -= sign * (hours_ms + minutes_ms);
     return true;
 }
 
 bool time_parse(const char *text, int64_t *ms)
 {
-    if (!take_date(&text, ms)) {
+    if (!utc_read(&text, UTC_DATE, ms) || *ms < 0) {
         return false;
     }
     if ((take(&text, 'T') || take(&text, ' ')) && !take_clock(&text, ms)) {

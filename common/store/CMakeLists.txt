@@ -6,4 +6,4 @@ millrace_library(store
 # What S3's requests and responses mean, without I/O.
 millrace_library(store_s3
     SOURCES s3/keys.c s3/request.c s3/response.c s3/signature.c
-    LINK json env base ${CRYPTO_LIBRARY})
+    LINK json env trace base ${CRYPTO_LIBRARY})

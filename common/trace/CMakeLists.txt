@@ -1,1 +1,1 @@
-millrace_library(trace SOURCES line.c stderr.c trace.c LINK base Threads::Threads)
+millrace_library(trace SOURCES line.c stderr.c trace.c utc.c LINK base Threads::Threads)

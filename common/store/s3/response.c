@@ -1,6 +1,8 @@
 /* See response.h. */
 #include "common/store/s3/response.h"
 
+#include "common/trace/utc.h"
+
 #define MESSAGE_SHOWN_MAX 200
 #define TOKEN_BYTES_MAX 8192
 #define CONTENTS "ListBucketResult/Contents"
@@ -132,27 +134,16 @@ int64_t s3_range_start(struct string value)
 
 bool s3_time_read(struct string text, int64_t *time_ms)
 {
-    static const char shape[] = "0000-00-00T00:00:00";
-    const char *at = text.data;
+    char start[sizeof("0000-00-00T00:00:00")];
+    const char *at = start;
 
-    if (text.size < sizeof(shape) ||
-        (at[text.size - 1] != 'Z' && memcmp(at + text.size - strlen("+00:00"), "+00:00", strlen("+00:00")) != 0)) {
+    if (text.size < sizeof(start) ||
+        (text.data[text.size - 1] != 'Z' && memcmp(text.data + text.size - 6, "+00:00", 6) != 0)) {
         return false;
     }
-    for (size_t i = 0; shape[i] != '\0'; i++) {
-        if (shape[i] == '0' ? digits_read(at + i, 1) < 0 : at[i] != shape[i]) {
-            return false;
-        }
-    }
-    /* Years are counted from March, which puts the leap day at their end. 1970 began on day 719,468. */
-    const int64_t month = digits_read(at + 5, 2);
-    const int64_t year = digits_read(at, 4) - (month <= 2);
-    const int64_t days = year * 365 + year / 4 - year / 100 + year / 400 + (153 * ((month + 9) % 12) + 2) / 5 +
-                         digits_read(at + 8, 2) - 1 - 719468;
-    const int64_t minutes = (days * 24 + digits_read(at + 11, 2)) * 60 + digits_read(at + 14, 2);
-
-    *time_ms = (minutes * 60 + digits_read(at + 17, 2)) * 1000;
-    return month >= 1 && month <= 12;
+    memcpy(start, text.data, sizeof(start) - 1);
+    start[sizeof(start) - 1] = '\0';
+    return utc_read(&at, UTC_DATE "T%H:%M:%S", time_ms);
 }
 
 /* The name of a key, or NULL if the key is not ours. Of our characters, a store may encode only the slash. */
