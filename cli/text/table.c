@@ -5,18 +5,37 @@
 #include "common/base/assert.h"
 #include "common/base/format.h"
 
+#include <locale.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <wchar.h>
 
 #define CELL_SIZE_MAX 1024
 #define GAP 2
 
-size_t text_width(const char *text)
+/* Returns the terminal columns of the first character of `text`, and sets *size to its bytes. A character that the C
+ * library does not know takes one column. Needs the locale that table_print selects. */
+static size_t character_width(const char *text, size_t *size)
+{
+    mbstate_t state = {0};
+    wchar_t character;
+
+    *size = mbrtowc(&character, text, strnlen(text, 4), &state);
+    if (*size > 4) {
+        *size = 1;
+        return ((unsigned char)*text & 0xc0) != 0x80;
+    }
+    const int width = wcwidth(character);
+
+    return width >= 0 ? (size_t)width : 1;
+}
+
+static size_t text_width(const char *text)
 {
     size_t width = 0;
 
-    for (; *text != '\0'; text++) {
-        width += ((unsigned char)*text & 0xc0) != 0x80;
+    for (size_t size; *text != '\0'; text += size) {
+        width += character_width(text, &size);
     }
     return width;
 }
@@ -83,17 +102,17 @@ static void append_cut(struct buffer *out, const char *text, size_t limit)
         buffer_append(out, text, strlen(text));
         return;
     }
-    while (*end != '\0') {
-        if (((unsigned char)*end & 0xc0) != 0x80 && ++width >= limit) {
+    for (size_t size; *end != '\0'; end += size) {
+        width += character_width(end, &size);
+        if (width >= limit) {
             break;
         }
-        end++;
     }
     buffer_append(out, text, (size_t)(end - text));
     buffer_append(out, "~", 1);
 }
 
-void table_print(const struct table *table, size_t width, struct buffer *out)
+static void append_rows(const struct table *table, size_t width, struct buffer *out)
 {
     size_t widths[TABLE_COLUMNS_MAX] = {0};
     const char *cell = (const char *)table->text.data;
@@ -127,6 +146,19 @@ void table_print(const struct table *table, size_t width, struct buffer *out)
             buffer_append_format(out, "%*s", (int)((table->right[column] ? 0 : pad) + GAP), "");
             used += widths[column] + GAP;
         }
+    }
+}
+
+void table_print(const struct table *table, size_t width, struct buffer *out)
+{
+    /* The output is UTF-8 whatever the user's locale is, so the widths must be those of UTF-8 too. */
+    const locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    const locale_t before = uselocale(utf8);
+
+    append_rows(table, width, out);
+    (void)uselocale(before);
+    if (utf8 != (locale_t)0) {
+        freelocale(utf8);
     }
 }
 

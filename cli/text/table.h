@@ -30,7 +30,4 @@ size_t table_rows(const struct table *table);
 /* Appends the table to `out`. width 0: no limit. All rows must be complete. */
 void table_print(const struct table *table, size_t width, struct buffer *out);
 
-/* Columns that `text` takes on a terminal: code points, combining marks and wide characters aside. */
-size_t text_width(const char *text);
-
 #endif

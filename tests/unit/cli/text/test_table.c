@@ -62,7 +62,25 @@ static void letters_of_several_bytes_count_once(void **state)
     table_cell(&table, "y");
     table_print(&table, 0, out);
     assert_text(out, "A   B\n\xc3\xa4\xc3\xb6  x\nab  y\n");
-    assert_int_equal(text_width("\xe2\x82\xac"), 1);
+    table_deinit(&table);
+}
+
+#define WIDE "\xe6\x9d\xb1"
+#define ACCENT "\xcc\x81"
+
+/* The test runs in the locale C, which knows neither character. */
+static void wide_characters_take_two_columns_and_combining_ones_none(void **state)
+{
+    struct buffer *out = *state;
+    struct table table;
+
+    table_init(&table, "A B");
+    table_cell(&table, WIDE WIDE);
+    table_cell(&table, "x");
+    table_cell(&table, "e" ACCENT);
+    table_cell(&table, WIDE WIDE WIDE WIDE WIDE);
+    table_print(&table, 14, out);
+    assert_text(out, "A     B\n" WIDE WIDE "  x\ne" ACCENT "     " WIDE WIDE WIDE "~\n");
     table_deinit(&table);
 }
 
@@ -85,6 +103,7 @@ int test_table(void)
         cmocka_unit_test_setup_teardown(columns_are_as_wide_as_their_content, setup, teardown),
         cmocka_unit_test_setup_teardown(the_last_column_is_cut_at_the_terminals_edge, setup, teardown),
         cmocka_unit_test_setup_teardown(letters_of_several_bytes_count_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(wide_characters_take_two_columns_and_combining_ones_none, setup, teardown),
         cmocka_unit_test_setup_teardown(what_a_terminal_would_obey_is_not_printed, setup, teardown),
     };
 
