@@ -748,6 +748,8 @@ const struct command command_table[] = {
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"
      "lines, byte-order marks and Windows line endings are dropped; a binary file is sent as one record.\n"
+     "A file is binary if its first 64 KiB have a control character other than tab, CR, LF, FF and ESC. For\n"
+     "other binary data, and for any in a pipe, use --whole or -D. Text in UTF-16 is refused.\n"
      "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
      "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"

@@ -151,7 +151,7 @@ int acl_import_command(struct cli *cli)
     const int error = text_file_read(name, &text);
 
     if (error != 0) {
-        cli_error("cannot read %s: %s", name, strerror(error));
+        cli_error("cannot read %s: %s", name, text_file_error(error));
     } else {
         code = import_text(cli, strcmp(name, "-") == 0 ? "standard input" : name,
                            text.size > 0 ? (struct string){(const char *)text.data, text.size} : STRING(""), &tree,

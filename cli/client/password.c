@@ -1,6 +1,7 @@
 /* See password.h. */
 #include "cli/client/password.h"
 
+#include "cli/text/text_file.h"
 #include "common/base/encoding.h"
 
 #include <errno.h>
@@ -27,57 +28,54 @@ static bool read_line(FILE *file, char password[PASSWORD_MAX])
     return true;
 }
 
-bool password_from_file(FILE *file, char password[PASSWORD_MAX])
+int password_from_file(FILE *file, char password[PASSWORD_MAX])
 {
-    struct text_decoder decoder;
-    struct buffer text;
+    uint8_t line[PASSWORD_MAX + sizeof(UTF8_MARK)];
+    struct bytes text = bytes_of(line, 0);
+    int error = 0;
     int next;
 
-    buffer_init(&text);
-    /* Reserved at once, so that growing leaves no copy of the password in freed memory. */
-    (void)buffer_reserve(&text, (size_t)2 * PASSWORD_MAX);
-    text_decoder_init(&decoder);
-    while (text.size < PASSWORD_MAX && memchr(text.data, '\n', text.size) == NULL && (next = getc(file)) != EOF) {
-        const uint8_t byte = (uint8_t)next;
-
-        text_decoder_add(&decoder, bytes_of(&byte, 1), &text);
+    while (text.size < sizeof(line) && (next = getc(file)) != EOF && next != '\n') {
+        line[text.size++] = (uint8_t)next;
     }
-    text_decoder_end(&decoder, &text);
-    const uint8_t *end = memchr(text.data, '\n', text.size);
-    size_t size = end != NULL ? (size_t)(end - text.data) : text.size;
-    const bool done = ferror(file) == 0 && size <= PASSWORD_MAX - 2;
-
-    while (size > 0 && text.data[size - 1] == '\r') {
-        size--;
+    if (ferror(file) != 0) {
+        error = errno;
+    } else if (!text_skip_mark(&text)) {
+        error = EILSEQ;
+    } else if (text.size > PASSWORD_MAX - 2) {
+        error = EFBIG;
     }
-    snprintf(password, PASSWORD_MAX, "%.*s", done ? (int)size : 0, (const char *)text.data);
-    explicit_bzero(text.data, text.size);
-    explicit_bzero(&decoder, sizeof(decoder));
-    buffer_deinit(&text);
-    return done;
+    while (text.size > 0 && text.data[text.size - 1] == '\r') {
+        text.size--;
+    }
+    snprintf(password, PASSWORD_MAX, "%.*s", error == 0 ? (int)text.size : 0, (const char *)text.data);
+    explicit_bzero(line, sizeof(line));
+    return error;
 }
 
 static bool read_file(const char *path, char password[PASSWORD_MAX])
 {
     const bool from_input = strcmp(path, "-") == 0;
     FILE *file = from_input ? stdin : fopen(path, "re");
-    bool done;
+    const char *name = from_input ? "standard input" : path;
 
     if (file == NULL) {
         cli_error("cannot read %s: %s", path, strerror(errno));
         return false;
     }
-    done = password_from_file(file, password);
-    if (!done) {
-        cli_error("%s: cannot read a password of at most %d bytes from the first line",
-                  from_input ? "standard input" : path, PASSWORD_MAX - 2);
+    const int error = password_from_file(file, password);
+
+    if (error == EFBIG) {
+        cli_error("%s: cannot read a password of at most %d bytes from the first line", name, PASSWORD_MAX - 2);
+    } else if (error != 0) {
+        cli_error("cannot read %s: %s", name, text_file_error(error));
     } else if (password[0] != '\0' && strchr(" \t", password[strlen(password) - 1]) != NULL) {
         cli_note("warning: the password ends with a blank, which counts as part of it");
     }
     if (!from_input) {
         fclose(file);
     }
-    return done;
+    return error == 0;
 }
 
 static bool type_once(const char *question, const char *whose, char password[PASSWORD_MAX])

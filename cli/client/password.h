@@ -8,9 +8,9 @@
 
 #define PASSWORD_MAX 1024
 
-/* Reads the first line of `file` as UTF-8, without its line end and byte-order mark (common/base/encoding.h). An empty
- * file gives an empty password. False if reading fails or the line has more than PASSWORD_MAX - 2 bytes. */
-MUST_USE bool password_from_file(FILE *file, char password[PASSWORD_MAX]);
+/* Reads the first line of `file`, without its line end and byte-order mark. An empty file gives an empty password.
+ * Returns 0 or an errno for text_file_error, which is EFBIG if the line has more than PASSWORD_MAX - 2 bytes. */
+MUST_USE int password_from_file(FILE *file, char password[PASSWORD_MAX]);
 
 /* Reads a password: the first line of --password-file (which the command must declare; "-": standard input), else what
  * is typed, twice and without being shown, else the first line of standard input. `whose` is for the question. False

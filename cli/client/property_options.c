@@ -2,7 +2,7 @@
 #include "cli/client/property_options.h"
 
 #include "cli/client/cli.h"
-#include "common/base/encoding.h"
+#include "cli/text/text_file.h"
 #include "common/config/properties.h"
 
 #include <errno.h>
@@ -11,24 +11,9 @@
 
 int property_file_read(const char *path, struct buffer *text)
 {
-    FILE *file = fopen(path, "re");
-    struct text_decoder decoder;
-    uint8_t piece[4096];
-    size_t got;
+    const int error = text_file_read_path(path, PROPERTIES_FILE_MAX, text);
 
-    if (file == NULL) {
-        return errno;
-    }
-    text_decoder_init(&decoder);
-    errno = 0;
-    while (text->size <= PROPERTIES_FILE_MAX && (got = fread(piece, 1, sizeof(piece), file)) > 0) {
-        text_decoder_add(&decoder, bytes_of(piece, got), text);
-    }
-    const int failed = ferror(file) ? errno : 0;
-
-    text_decoder_end(&decoder, text);
-    (void)fclose(file);
-    return failed;
+    return error == EFBIG ? 0 : error;
 }
 
 bool property_options_add_file(struct property_options *given, const char *label, const char *path)
@@ -41,7 +26,7 @@ bool property_options_add_file(struct property_options *given, const char *label
     const int failed = property_file_read(path, &text);
 
     if (failed != 0) {
-        cli_error("%s%s: cannot read the file: %s", label, path, strerror(failed));
+        cli_error("%s%s: cannot read the file: %s", label, path, text_file_error(failed));
     } else if (property_options_add_text(given, path, buffer_bytes(&text), &problem) != STATUS_OK) {
         cli_error("%s%s: %s", label, path, problem.text);
     } else {

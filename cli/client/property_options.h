@@ -6,8 +6,8 @@
 #include "cli/text/command.h"
 #include "common/client/properties.h"
 
-/* Appends a text file to `text` as UTF-8 without a byte-order mark (common/base/encoding.h), and stops soon after
- * PROPERTIES_FILE_MAX bytes. Returns 0 or an errno value. */
+/* Appends a text file to `text`, and stops soon after PROPERTIES_FILE_MAX bytes; the caller reports that size. Returns
+ * 0 or an errno for text_file_error. */
 int property_file_read(const char *path, struct buffer *text);
 
 /* Adds the properties of a file. False after an error line, in which `label` precedes the path. */

@@ -5,7 +5,7 @@
  * profile if it lists them. */
 #include "cli/client/cli.h"
 #include "cli/client/profiles.h"
-#include "common/base/encoding.h"
+#include "cli/text/text_file.h"
 #include "common/config/members.h"
 
 #include <errno.h>
@@ -32,30 +32,15 @@ struct server_names {
  * that cannot be read, after an error line. */
 static enum status read_profile(const char *path, const char *shown, struct buffer *text)
 {
-    FILE *file = fopen(path, "re");
-    const int refused = file == NULL ? errno : 0;
-    uint8_t bytes[4096];
-    struct text_decoder decoder;
+    const int failed = text_file_read_path(path, PROFILE_SIZE_MAX, text);
     struct stat link;
-    size_t size;
 
     /* A dangling symbolic link is an unusable profile, not a missing one. */
-    if ((refused == ENOENT || refused == ENOTDIR) && lstat(path, &link) != 0) {
+    if ((failed == ENOENT || failed == ENOTDIR) && lstat(path, &link) != 0) {
         return STATUS_NOT_FOUND;
     }
-    text_decoder_init(&decoder);
-    errno = refused;
-    while (file != NULL && (size = fread(bytes, 1, sizeof(bytes), file)) > 0 && text->size <= PROFILE_SIZE_MAX) {
-        text_decoder_add(&decoder, bytes_of(bytes, size), text);
-    }
-    text_decoder_end(&decoder, text);
-    const int failed = file == NULL || ferror(file) ? errno : text->size > PROFILE_SIZE_MAX ? EFBIG : 0;
-
-    if (file != NULL) {
-        (void)fclose(file);
-    }
     if (failed != 0) {
-        cli_error("cannot read the profile %s: %s", shown, strerror(failed));
+        cli_error("cannot read the profile %s: %s", shown, text_file_error(failed));
         cli_hint("correct or remove the profile, or specify the servers: --bootstrap HOST:PORT");
         return STATUS_INVALID;
     }

@@ -251,7 +251,7 @@ int move_apply_command(struct cli *cli)
     const int error = text_file_read(name, &text);
 
     if (error != 0) {
-        cli_error("cannot read %s: %s", name, strerror(error));
+        cli_error("cannot read %s: %s", name, text_file_error(error));
     } else {
         rows = read_plan(name, (struct string){(const char *)text.data, text.size}, &arena, &count, &log_dirs);
     }

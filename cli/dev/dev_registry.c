@@ -4,6 +4,7 @@
 #include "cli/client/cli.h"
 #include "cli/dev/dev_secure.h"
 #include "cli/text/text.h"
+#include "cli/text/text_file.h"
 #include "common/config/monitoring_config.h"
 
 #include <stdio.h>
@@ -99,7 +100,7 @@ bool dev_registry_set(const struct dev_cluster *cluster, const struct dev_member
     const int failed = property_file_read(path, &old);
 
     if (failed != 0) {
-        cli_error("cannot read %s: %s", path, strerror(failed));
+        cli_error("cannot read %s: %s", path, text_file_error(failed));
     }
     buffer_append(&old, "", 1);
     for (const char *at = (const char *)old.data; *at != '\0';) {

@@ -52,7 +52,9 @@ static bool append_link_authorities(const struct cli *cli, struct buffer *file)
     const bool usable = text == NULL || (error == 0 && strstr(text, "-----BEGIN CERTIFICATE-----") != NULL &&
                                          strstr(text, "PRIVATE KEY-----") == NULL);
 
-    if (!usable) {
+    if (error != 0) {
+        cli_error("cannot write the link file: cannot read %s: %s", path, text_file_error(error));
+    } else if (!usable) {
         cli_error("cannot write the link file: the truststore is not a PEM file with only certificates");
         cli_hint("give the CA's certificate: -X ssl.truststore.location=FILE");
     } else if (text != NULL) {

@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define READ_SIZE 65536
@@ -121,24 +122,24 @@ static void read_work(struct env_job *job)
     source->got = read_some(source->descriptor, &source->text);
 }
 
-/* A photo has no lines: where nothing says how to cut it, a file with zero bytes is one record. */
+/* Unless an option says how to split the input, a binary file is one record. A pipe is still split into lines, because
+ * it may never end. Decides by the first read, and leaves UTF-16 to produce_input_next, which refuses it. */
 static void recognize(struct produce_source *source)
 {
     struct produce_input *input = &source->input;
-    struct text_decoder decoder;
-    struct buffer text;
+    struct bytes start = buffer_bytes(&source->text);
+    struct stat file;
 
-    if (source->begun || is_standard_input(source) || input->options.whole || input->options.json ||
-        input->options.delimiter.data != NULL || input->options.key_delimiter.data != NULL) {
+    if (source->begun || input->options.whole || input->options.json || input->options.delimiter.data != NULL ||
+        input->options.key_delimiter.data != NULL || !text_skip_mark(&start) || !produce_is_binary(start)) {
         return;
     }
-    buffer_init(&text);
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, buffer_bytes(&source->text), &text);
-    input->options.whole = text.size > 0 && memchr(text.data, '\0', text.size) != NULL;
-    buffer_deinit(&text);
+    input->options.whole = !is_standard_input(source) || (fstat(STDIN_FILENO, &file) == 0 && S_ISREG(file.st_mode));
     if (input->options.whole) {
-        cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)", *source->files);
+        cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)",
+                 source_name(source));
+    } else {
+        cli_note("warning: standard input is not text, but is split into lines (--whole sends it as one record)");
     }
 }
 
@@ -242,8 +243,7 @@ enum status produce_source_next(struct produce_source *source, struct produce_re
     } else if (status != STATUS_OK) {
         complain(source, "%s, %s %" PRId64 ": %s", source_name(source),
                  source->options->delimiter.data == NULL ? "line" : "record", source->input.number, why);
-        /* What follows something too large is not looked at. */
-        source->through = source->through || status == STATUS_TOO_LARGE;
+        source->through = source->through || source->input.stopped;
     }
     for (size_t i = 0; status == STATUS_OK && i < record->ignored_count; i++) {
         report_ignored(source, record->ignored[i]);

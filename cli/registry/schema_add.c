@@ -120,7 +120,7 @@ static int proposal_read(struct proposal *proposal)
     struct schema_definition definition = {.text = schema_take_text(run, &text)};
 
     if (failed != 0) {
-        cli_error("cannot read %s: %s", proposal->file, strerror(failed));
+        cli_error("cannot read %s: %s", proposal->file, text_file_error(failed));
         return EXIT_FAILED;
     }
     if (definition.text.size > REGISTRY_SCHEMA_MAX || !utf8_valid(bytes_of_string(definition.text))) {

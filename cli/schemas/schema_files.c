@@ -1,6 +1,7 @@
 /* See schema_files.h. */
 #include "cli/schemas/schema_files.h"
 
+#include "cli/text/text_file.h"
 #include "common/config/properties.h"
 #include "common/schema/protobuf/protobuf.h"
 
@@ -26,7 +27,7 @@ static bool add_file(struct file_list *list, struct string name, const char *pat
     const int failed = property_file_read(path, &text);
 
     if (failed != 0) {
-        cli_error("--%s: cannot read %s: %s", list->option, path, strerror(failed));
+        cli_error("--%s: cannot read %s: %s", list->option, path, text_file_error(failed));
     } else if (text.size > (size_t)PROPERTIES_FILE_MAX) {
         cli_error("--%s: %s is larger than %d KiB", list->option, path, PROPERTIES_FILE_MAX / 1024);
     } else if (list->first == 0) {

@@ -1,6 +1,7 @@
 /* Reads and writes the folder of a cluster's files: see setup.h. */
 #include "cli/client/replace_file.h"
 #include "cli/setup/setup.h"
+#include "cli/text/text_file.h"
 #include "common/config/properties.h"
 
 #include <errno.h>
@@ -52,7 +53,7 @@ bool setup_read_path(struct setup *setup, const char *path, bool required, const
     if ((error == ENOENT || error == ENOTDIR) && !required) {
         *text = NULL;
     } else if (error != 0) {
-        cli_error("cannot read %s: %s", path, strerror(error));
+        cli_error("cannot read %s: %s", path, text_file_error(error));
         return false;
     }
     return true;

@@ -4,6 +4,7 @@
 #include "cli/text/produce_json.h"
 #include "cli/text/text.h"
 #include "common/base/assert.h"
+#include "common/base/encoding.h"
 
 #define ARENA_LIMIT (4u * PRODUCE_PIECE_MAX)
 /* Consumed text is moved out once it is this much. */
@@ -16,7 +17,6 @@ void produce_input_init(struct produce_input *input, const struct produce_input_
     if (options->delimiter.data == NULL) {
         input->delimiter = STRING("\n");
     }
-    text_decoder_init(&input->decoder);
     buffer_init(&input->text);
     arena_init(&input->arena, ARENA_LIMIT);
 }
@@ -32,6 +32,28 @@ static bool is_lines(const struct produce_input *input)
     return input->options.delimiter.data == NULL && !input->options.whole;
 }
 
+bool produce_is_binary(struct bytes bytes)
+{
+    for (size_t i = 0; i < bytes.size; i++) {
+        const uint8_t c = bytes.data[i];
+
+        if (c < ' ' && c != '\t' && c != '\n' && c != '\f' && c != '\r' && c != '\033') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A key delimiter is often a control character, so only what follows it counts. */
+static bool has_binary_value(const struct produce_input *input, struct bytes line)
+{
+    const struct string delimiter = input->options.key_delimiter;
+    const uint8_t *split = delimiter.size > 0 ? memmem(line.data, line.size, delimiter.data, delimiter.size) : NULL;
+    const size_t start = split != NULL ? (size_t)(split - line.data) + delimiter.size : 0;
+
+    return produce_is_binary(bytes_of(line.data + start, line.size - start));
+}
+
 void produce_input_add(struct produce_input *input, struct bytes bytes)
 {
     if (input->at >= COMPACT_MIN) {
@@ -40,19 +62,15 @@ void produce_input_add(struct produce_input *input, struct bytes bytes)
         input->searched -= input->at;
         input->at = 0;
     }
-    if (is_lines(input)) {
-        text_decoder_add(&input->decoder, bytes, &input->text);
-    } else {
-        buffer_append(&input->text, bytes.data, bytes.size);
-    }
+    buffer_append(&input->text, bytes.data, bytes.size);
 }
 
 void produce_input_end(struct produce_input *input)
 {
-    text_decoder_end(&input->decoder, &input->text);
     input->ended = true;
     if (is_lines(input) && input->number == 0 && input->text.size > 0 &&
-        memchr(input->text.data, '\n', input->text.size) == NULL) {
+        memchr(input->text.data, '\n', input->text.size) == NULL &&
+        !has_binary_value(input, buffer_bytes(&input->text))) {
         input->delimiter = STRING("\r");
         input->searched = 0;
     }
@@ -92,16 +110,20 @@ static enum status next_piece(struct produce_input *input, struct bytes *piece)
     return piece->size > PRODUCE_PIECE_MAX ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
-/* Without what is no text of it: a mark, which stands before other lines where files were joined, and the carriage
- * return of Windows. */
-static struct bytes line_text(struct bytes line)
+/* Removes a byte-order mark, which also begins later lines where files were joined, and the carriage return of Windows.
+ * A binary line stays as it is. False if the input is UTF-16. */
+static bool trim_line(const struct produce_input *input, struct bytes *line)
 {
-    if (line.size >= 3 && memcmp(line.data, "\xef\xbb\xbf", 3) == 0) {
-        line.data += 3;
-        line.size -= 3;
+    struct bytes text = *line;
+
+    if (!text_skip_mark(&text) && input->number == 1) {
+        return false;
     }
-    line.size -= line.size > 0 && line.data[line.size - 1] == '\r';
-    return line;
+    text.size -= text.size > 0 && text.data[text.size - 1] == '\r';
+    if (text.size < line->size && !has_binary_value(input, text)) {
+        *line = text;
+    }
+    return true;
 }
 
 static bool is_blank(struct bytes line)
@@ -121,7 +143,9 @@ static enum status next_record(struct produce_input *input, struct bytes *piece)
     enum status status;
 
     while ((status = next_piece(input, piece)) == STATUS_OK && is_lines(input)) {
-        *piece = line_text(*piece);
+        if (!trim_line(input, piece)) {
+            return STATUS_INVALID;
+        }
         if (!is_blank(*piece) || (blank_deletes && piece->size == 0)) {
             break;
         }
@@ -154,8 +178,10 @@ enum status produce_input_next(struct produce_input *input, struct produce_recor
     const enum status status = input->stopped ? STATUS_END : next_record(input, &piece);
 
     if (status != STATUS_OK) {
-        input->stopped = input->stopped || status == STATUS_TOO_LARGE;
-        *why = status == STATUS_TOO_LARGE ? "the record is longer than 64 MiB" : NULL;
+        input->stopped = input->stopped || status != STATUS_END;
+        *why = status == STATUS_TOO_LARGE ? "the record is longer than 64 MiB"
+               : status == STATUS_INVALID ? TEXT_IS_UTF16 ", or send its bytes unchanged with --whole"
+                                          : NULL;
         return status;
     }
     arena_reset(&input->arena);

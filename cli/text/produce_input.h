@@ -1,14 +1,14 @@
 /* Cuts what `produce` reads into records: lines or other delimited pieces, with keys split off, or JSON lines. Pure:
  * bytes are given as they come, records are taken until there is none.
  *
- * Lines are those of a text, whoever saved it: a byte-order mark and the carriage returns of Windows are none of their
- * text, UTF-16 becomes UTF-8, a text without line feeds has its lines end with carriage returns, and a blank line is no
- * record. With other delimiters every byte counts. */
+ * Lines lose a UTF-8 byte-order mark and the carriage return of Windows, unless they are binary. A text without line
+ * feeds is split at carriage returns, a blank line is no record, and UTF-16 is refused. With other delimiters every
+ * byte counts. */
 #ifndef CLI_PRODUCE_INPUT_H
 #define CLI_PRODUCE_INPUT_H
 
 #include "common/base/arena.h"
-#include "common/base/encoding.h"
+#include "common/base/buffer.h"
 #include "common/base/status.h"
 #include "common/schema/framing.h"
 
@@ -32,12 +32,11 @@ struct produce_input_options {
 struct produce_input {
     struct produce_input_options options;
     struct string delimiter; /* the present one */
-    struct text_decoder decoder;
     struct buffer text;
     size_t at;       /* of the next piece in `text` */
     size_t searched; /* no delimiter begins in [at, searched) */
     bool ended;
-    bool stopped;    /* a piece was too large: nothing behind it is looked at */
+    bool stopped;    /* a piece was too large, or the text is UTF-16: the rest is ignored */
     int64_t number;  /* of the last piece, from 1; blank lines count */
     struct arena arena; /* of the last record */
 };
@@ -68,10 +67,13 @@ void produce_input_add(struct produce_input *input, struct bytes bytes);
 /* No more bytes will come: a last piece without delimiter counts too. */
 void produce_input_end(struct produce_input *input);
 /* The next record. END: none now. INVALID: piece `number` is not what was said, the text says why; going on is
- * possible. TOO_LARGE, said once: it exceeds PRODUCE_PIECE_MAX; going on is not, and only END follows. */
+ * possible unless `stopped` is set. TOO_LARGE: it exceeds PRODUCE_PIECE_MAX. Once `stopped`, only END follows. */
 MUST_USE enum status produce_input_next(struct produce_input *input, struct produce_record *record, const char **why);
 /* After END: whether a piece has begun whose end has not come. */
 bool produce_input_unfinished(const struct produce_input *input);
+
+/* True if `bytes` has a control character other than tab, line feed, form feed, carriage return and escape. */
+bool produce_is_binary(struct bytes bytes);
 
 /* Resolves \n \t \r \0 \\ \xNN in `text`. INVALID for anything else behind a backslash, and for empty text. */
 MUST_USE enum status delimiter_parse(const char *text, struct arena *arena, struct string *delimiter);

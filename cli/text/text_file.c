@@ -5,29 +5,49 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
-int text_file_read(const char *name, struct buffer *text)
+static int read_stream(FILE *file, size_t size_max, struct buffer *text)
 {
-    const bool standard = strcmp(name, "-") == 0;
-    FILE *file = standard ? stdin : fopen(name, "re");
-    struct text_decoder decoder;
     uint8_t piece[65536];
-    int error = 0;
+
+    for (bool first = true; feof(file) == 0; first = false) {
+        struct bytes bytes = bytes_of(piece, fread(piece, 1, sizeof(piece), file));
+
+        if (ferror(file) != 0) {
+            return errno;
+        }
+        if (first && !text_skip_mark(&bytes)) {
+            return EILSEQ;
+        }
+        buffer_append(text, bytes.data, bytes.size);
+        if (text->size > size_max) {
+            return EFBIG;
+        }
+    }
+    return 0;
+}
+
+int text_file_read_path(const char *path, size_t size_max, struct buffer *text)
+{
+    FILE *file = fopen(path, "re");
 
     if (file == NULL) {
         return errno;
     }
-    text_decoder_init(&decoder);
-    while (error == 0 && feof(file) == 0) {
-        const size_t size = fread(piece, 1, sizeof(piece), file);
+    const int error = read_stream(file, size_max, text);
 
-        error = ferror(file) != 0 ? errno : 0;
-        text_decoder_add(&decoder, bytes_of(piece, size), text);
-        error = text->size > TEXT_FILE_BYTES_MAX ? EFBIG : error;
-    }
-    text_decoder_end(&decoder, text);
-    if (!standard) {
-        (void)fclose(file);
-    }
+    (void)fclose(file);
     return error;
+}
+
+int text_file_read(const char *name, struct buffer *text)
+{
+    return strcmp(name, "-") == 0 ? read_stream(stdin, TEXT_FILE_BYTES_MAX, text)
+                                  : text_file_read_path(name, TEXT_FILE_BYTES_MAX, text);
+}
+
+const char *text_file_error(int error)
+{
+    return error == EILSEQ ? TEXT_IS_UTF16 : strerror(error);
 }

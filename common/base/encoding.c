@@ -3,53 +3,14 @@
 
 #include "common/base/endian.h"
 
-#define REPLACEMENT 0xfffdU
-#define ASCII (-1)
-
-/* How a text may begin; `mark` bytes of that are no text. */
-static const struct sign {
-    int16_t bytes[4]; /* or ASCII: any printable character of it */
-    uint8_t size;
-    uint8_t mark;
-    enum encoding encoding;
-} signs[] = {
-    {{0xef, 0xbb, 0xbf}, 3, 3, ENCODING_PLAIN},
-    {{0xff, 0xfe}, 2, 2, ENCODING_UTF16_LE},
-    {{0xfe, 0xff}, 2, 2, ENCODING_UTF16_BE},
-    {{ASCII, 0, ASCII, 0}, 4, 0, ENCODING_UTF16_LE},
-    {{0, ASCII, 0, ASCII}, 4, 0, ENCODING_UTF16_BE},
-};
-
-/* How many of the `size` bytes fit the sign. */
-static size_t sign_matches(const struct sign *sign, const uint8_t *at, size_t size)
+bool text_skip_mark(struct bytes *text)
 {
-    size_t i = 0;
+    const struct string start = {(const char *)text->data, text->size};
 
-    while (i < size && i < sign->size &&
-           (sign->bytes[i] == ASCII ? at[i] >= ' ' && at[i] < 0x7f : sign->bytes[i] == at[i])) {
-        i++;
+    if (string_starts_with(start, STRING(UTF8_MARK))) {
+        *text = bytes_of(text->data + strlen(UTF8_MARK), text->size - strlen(UTF8_MARK));
     }
-    return i;
-}
-
-/* Detects the encoding from the buffered first bytes. Once `begun` is set, the caller skips *mark bytes. */
-static void recognize(struct text_decoder *decoder, size_t *mark)
-{
-    bool open = false;
-
-    *mark = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(signs); i++) {
-        const size_t matches = sign_matches(&signs[i], decoder->held, decoder->held_size);
-
-        if (matches == signs[i].size) {
-            decoder->begun = true;
-            decoder->encoding = signs[i].encoding;
-            *mark = signs[i].mark;
-            return;
-        }
-        open = open || matches == decoder->held_size;
-    }
-    decoder->begun = !open;
+    return !string_starts_with(start, STRING("\xff\xfe")) && !string_starts_with(start, STRING("\xfe\xff"));
 }
 
 /* The forms are those of Unicode 15, table 3-7. */
@@ -93,97 +54,6 @@ size_t utf8_encode(uint32_t code, char to[4])
     }
     to[0] = (char)(leads[size] | code);
     return size;
-}
-
-static void put(uint32_t code, struct buffer *out)
-{
-    char text[4];
-
-    buffer_append(out, text, utf8_encode(code, text));
-}
-
-static uint32_t held_unit(const struct text_decoder *decoder, size_t at)
-{
-    const uint32_t first = decoder->held[at];
-    const uint32_t second = decoder->held[at + 1];
-
-    return decoder->encoding == ENCODING_UTF16_BE ? first << 8 | second : second << 8 | first;
-}
-
-/* Writes what is held as far as it is whole: one unit, or two where the first is half a pair. */
-static void put_held(struct text_decoder *decoder, struct buffer *out)
-{
-    const uint32_t unit = held_unit(decoder, 0);
-    const bool high = unit >= 0xd800 && unit < 0xdc00;
-
-    if (decoder->held_size == 2 && high) {
-        return;
-    }
-    if (decoder->held_size == 2) {
-        put(unit >= 0xdc00 && unit < 0xe000 ? REPLACEMENT : unit, out);
-        decoder->held_size = 0;
-        return;
-    }
-    const uint32_t low = held_unit(decoder, 2);
-
-    decoder->held_size = 0;
-    if (low >= 0xdc00 && low < 0xe000) {
-        put(0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00), out);
-        return;
-    }
-    put(REPLACEMENT, out);
-    memcpy(decoder->held, decoder->held + 2, 2);
-    decoder->held_size = 2;
-    put_held(decoder, out);
-}
-
-static void decode(struct text_decoder *decoder, struct bytes bytes, struct buffer *out)
-{
-    if (decoder->encoding == ENCODING_PLAIN) {
-        buffer_append(out, bytes.data, bytes.size);
-        return;
-    }
-    for (size_t i = 0; i < bytes.size; i++) {
-        decoder->held[decoder->held_size++] = bytes.data[i];
-        if (decoder->held_size % 2 == 0) {
-            put_held(decoder, out);
-        }
-    }
-}
-
-void text_decoder_init(struct text_decoder *decoder)
-{
-    *decoder = (struct text_decoder){.encoding = ENCODING_PLAIN};
-}
-
-void text_decoder_add(struct text_decoder *decoder, struct bytes bytes, struct buffer *out)
-{
-    while (!decoder->begun && bytes.size > 0) {
-        uint8_t first[4];
-        size_t mark;
-
-        decoder->held[decoder->held_size++] = *bytes.data++;
-        bytes.size--;
-        recognize(decoder, &mark);
-        if (decoder->begun) {
-            const size_t size = decoder->held_size;
-
-            memcpy(first, decoder->held, size);
-            decoder->held_size = 0;
-            decode(decoder, bytes_of(first + mark, size - mark), out);
-        }
-    }
-    decode(decoder, bytes, out);
-}
-
-void text_decoder_end(struct text_decoder *decoder, struct buffer *out)
-{
-    if (!decoder->begun || decoder->encoding == ENCODING_PLAIN) {
-        buffer_append(out, decoder->held, decoder->held_size);
-    } else if (decoder->held_size > 0) {
-        put(REPLACEMENT, out);
-    }
-    decoder->held_size = 0;
 }
 
 bool utf8_valid(struct bytes text)

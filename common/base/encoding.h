@@ -1,25 +1,16 @@
-/* Decodes text as editors, Windows and spreadsheets save it: with a byte-order mark, and perhaps in UTF-16. The output
- * is UTF-8 without the mark, however the input is split; other bytes pass through unchanged. UTF-16 without a mark is
- * recognized if its first two characters are ASCII: no other text has a zero byte beside each. */
+/* UTF-8, which is the encoding of all text files and of all output. No other encoding is detected or converted. */
 #ifndef BASE_ENCODING_H
 #define BASE_ENCODING_H
 
 #include "common/base/buffer.h"
 
-enum encoding { ENCODING_PLAIN, ENCODING_UTF16_LE, ENCODING_UTF16_BE };
+#define UTF8_MARK "\xef\xbb\xbf"
+/* What to report when text_skip_mark fails. */
+#define TEXT_IS_UTF16 "the text is UTF-16; save it as UTF-8"
 
-struct text_decoder {
-    enum encoding encoding; /* of no meaning until `begun` */
-    bool begun;             /* the encoding has been detected */
-    uint8_t held[4];        /* the first bytes until `begun`; then an incomplete character */
-    size_t held_size;
-};
-
-void text_decoder_init(struct text_decoder *decoder);
-/* Decodes `bytes` and appends the result to `out`. A lone surrogate becomes U+FFFD. */
-void text_decoder_add(struct text_decoder *decoder, struct bytes bytes, struct buffer *out);
-/* No more bytes will come: what is held counts as it is. */
-void text_decoder_end(struct text_decoder *decoder, struct buffer *out);
+/* Every reader of a text file calls this on the file's first bytes. Advances *text past a UTF-8 byte-order mark.
+ * Returns false, and leaves *text unchanged, if it begins with a byte-order mark of UTF-16. */
+MUST_USE bool text_skip_mark(struct bytes *text);
 
 /* Length of the well-formed UTF-8 sequence at `at`, 0 if there is none. `left` is at least 1. */
 size_t utf8_sequence(const uint8_t *at, size_t left);

@@ -112,10 +112,9 @@ static struct string token_of_property(const struct sasl_identity *identity, str
     return identity->password;
 }
 
+/* END: the file is empty. UNSUPPORTED: it is UTF-16. */
 static enum status read_token(struct disk *disk, const char *path, struct arena *arena, struct string *token)
 {
-    struct text_decoder decoder;
-    struct buffer text;
     uint8_t *data = NULL;
     size_t size = 0;
     const enum status status = disk_read_file(disk, path, (size_t)4 * TOKEN_MAX, &data, &size);
@@ -124,11 +123,12 @@ static enum status read_token(struct disk *disk, const char *path, struct arena 
     if (status != STATUS_OK) {
         return status;
     }
-    buffer_init(&text);
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, bytes_of(data, size), &text);
-    text_decoder_end(&decoder, &text);
-    memory_free(data);
+    struct bytes text = bytes_of(data, size);
+
+    if (!text_skip_mark(&text)) {
+        memory_free(data);
+        return STATUS_UNSUPPORTED;
+    }
     struct string found = properties_trim((struct string){(const char *)text.data, text.size});
 
     while (found.size > 0 && isspace((unsigned char)found.data[0])) {
@@ -137,7 +137,7 @@ static enum status read_token(struct disk *disk, const char *path, struct arena 
     if (found.size > 0 && found.size <= TOKEN_MAX) {
         *token = arena_copy_string(arena, found);
     }
-    buffer_deinit(&text);
+    memory_free(data);
     if (found.size == 0) {
         return STATUS_END;
     }
@@ -179,7 +179,9 @@ static enum status read_bearer(struct client_security *security, const struct pr
         return STATUS_OK;
     }
     return config_invalid(problem, "cannot read a token from %s: %s", identity->name.data,
-                          status == STATUS_END ? "the file is empty" : status_text(status));
+                          status == STATUS_END           ? "the file is empty"
+                          : status == STATUS_UNSUPPORTED ? TEXT_IS_UTF16
+                                                         : status_text(status));
 }
 
 /* --- SASL --- */

@@ -230,9 +230,8 @@ static enum status check_bytes(struct bytes text, struct config_problem *problem
     return STATUS_OK;
 }
 
-/* The text as UTF-8. */
-static enum status parse_decoded(struct bytes text, struct arena *arena, struct properties *properties,
-                                 struct config_problem *problem)
+static enum status parse_lines(struct bytes text, struct arena *arena, struct properties *properties,
+                               struct config_problem *problem)
 {
     struct cursor cursor = {.at = text.data, .end = text.data + text.size, .line = 1, .problem = problem};
     struct scratch scratch = {.data = NULL};
@@ -269,20 +268,14 @@ static enum status parse_decoded(struct bytes text, struct arena *arena, struct 
 enum status properties_parse(struct bytes text, struct arena *arena, struct properties *properties,
                              struct config_problem *problem)
 {
-    struct text_decoder decoder;
-    struct buffer decoded;
-    enum status status;
-
     *properties = (struct properties){.items = NULL};
     if (text.size > PROPERTIES_FILE_MAX) {
         config_problem_set(problem, "the file is larger than %d bytes", PROPERTIES_FILE_MAX);
         return STATUS_TOO_LARGE;
     }
-    buffer_init(&decoded);
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, text, &decoded);
-    text_decoder_end(&decoder, &decoded);
-    status = parse_decoded(buffer_bytes(&decoded), arena, properties, problem);
-    buffer_deinit(&decoded);
-    return status;
+    if (!text_skip_mark(&text)) {
+        config_problem_set(problem, TEXT_IS_UTF16);
+        return STATUS_INVALID;
+    }
+    return parse_lines(text.size > 0 ? text : bytes_of("", 0), arena, properties, problem);
 }

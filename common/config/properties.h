@@ -4,8 +4,8 @@
  *     log.dirs=/data/a,\              a backslash at the end joins lines, leading blanks of the next are skipped
  *              /data/b                escapes: \t \n \r \f \uXXXX; \ before any other character is that character
  *
- * Differences: the file is UTF-8, or what encoding.h makes into it, not Latin-1; a key given twice is an error, not the
- * last one's win; an escaped zero byte, a lone surrogate and invalid UTF-8 are errors. */
+ * Differences: the file is UTF-8, with or without a byte-order mark, not Latin-1; a key given twice is an error, not
+ * the last one's win; an escaped zero byte, a lone surrogate and invalid UTF-8 are errors. */
 #ifndef CONFIG_PROPERTIES_H
 #define CONFIG_PROPERTIES_H
 

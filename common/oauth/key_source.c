@@ -62,7 +62,6 @@ struct jwks *key_source_keys(struct key_source *source)
 
 static bool read_file(struct disk *disk, const char *path, struct buffer *text, char problem[DOWNLOAD_PROBLEM_MAX])
 {
-    struct text_decoder decoder;
     uint8_t *data;
     size_t size;
     const enum status status = disk_read_file(disk, path, JWKS_SIZE_MAX, &data, &size);
@@ -71,11 +70,16 @@ static bool read_file(struct disk *disk, const char *path, struct buffer *text, 
         snprintf(problem, DOWNLOAD_PROBLEM_MAX, "%.200s: %s", path, status_text(status));
         return false;
     }
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, bytes_of(data, size), text);
-    text_decoder_end(&decoder, text);
+    struct bytes contents = bytes_of(data, size);
+    const bool utf8 = text_skip_mark(&contents);
+
+    if (utf8) {
+        buffer_append(text, contents.data, contents.size);
+    } else {
+        snprintf(problem, DOWNLOAD_PROBLEM_MAX, "%.200s: " TEXT_IS_UTF16, path);
+    }
     memory_free(data);
-    return true;
+    return utf8;
 }
 
 bool key_source_check_file(struct disk *disk, const char *path, char problem[DOWNLOAD_PROBLEM_MAX])

@@ -24,27 +24,16 @@ struct tls {
     struct tls_contexts contexts;
 };
 
-/* Makes plain UTF-8 of a PEM file that an editor has saved with a byte-order mark or as UTF-16. OpenSSL would skip a
- * block that follows a mark in the middle, as in a chain that was concatenated from such files. */
-static void decode_pem(struct space *contents)
+/* Overwrites each byte-order mark of a PEM file with line feeds. OpenSSL would skip a block that follows a mark in the
+ * middle, as in a chain that was concatenated from several files. False if the file is UTF-16. */
+static bool pem_blank_marks(struct space contents)
 {
-    struct text_decoder decoder;
-    struct buffer text;
+    const uint8_t *end = contents.data + contents.size;
 
-    buffer_init(&text);
-    /* Reserved at once, so that growing leaves no copy of a key in freed memory. */
-    (void)buffer_reserve(&text, 2 * contents->size + 16);
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, bytes_of(contents->data, contents->size), &text);
-    text_decoder_end(&decoder, &text);
-    for (uint8_t *at = text.data; (at = memmem(at, (size_t)(text.data + text.size - at), "\xef\xbb\xbf", 3)) != NULL;) {
-        memset(at, '\n', 3);
+    for (uint8_t *at = contents.data; (at = memmem(at, (size_t)(end - at), UTF8_MARK, strlen(UTF8_MARK))) != NULL;) {
+        memset(at, '\n', strlen(UTF8_MARK));
     }
-    OPENSSL_cleanse(contents->data, contents->size);
-    memory_free(contents->data);
-    *contents = (struct space){memory_copy(text.data, text.size), text.size};
-    OPENSSL_cleanse(text.data, text.size);
-    buffer_deinit(&text);
+    return text_skip_mark(&(struct bytes){contents.data, contents.size});
 }
 
 static enum status source_read(struct disk *disk, const struct tls_source *source, struct space *contents,
@@ -57,8 +46,10 @@ static enum status source_read(struct disk *disk, const struct tls_source *sourc
         status = disk_read_file(disk, source->path, FILE_BYTES_MAX, &contents->data, &contents->size);
         if (status != STATUS_OK) {
             snprintf(problem, TLS_PROBLEM_MAX, "%s: %.300s: %s", source->name, source->path, status_text(status));
-        } else if (contents->size > 0 && !store_is_recognized(bytes_of(contents->data, contents->size))) {
-            decode_pem(contents);
+        } else if (contents->size > 0 && !store_is_recognized(bytes_of(contents->data, contents->size)) &&
+                   !pem_blank_marks(*contents)) {
+            snprintf(problem, TLS_PROBLEM_MAX, "%s: %.300s: " TEXT_IS_UTF16, source->name, source->path);
+            status = STATUS_INVALID;
         }
         return status;
     }

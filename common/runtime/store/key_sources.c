@@ -2,6 +2,7 @@
 #include "common/runtime/store/key_sources.h"
 
 #include "common/base/crc32c.h"
+#include "common/base/encoding.h"
 #include "common/base/memory.h"
 #include "common/config/store_config.h"
 #include "common/runtime/loop.h"
@@ -42,9 +43,12 @@ static enum status source_read_file(const struct s3_key_source *source, struct s
     if (status != STATUS_OK) {
         return store_fail(call, STATUS_DENIED, "%s: %s", source->path, status_text(status));
     }
-    buffer_append(text, data, size);
+    struct bytes contents = bytes_of(data, size);
+    const bool utf8 = text_skip_mark(&contents);
+
+    buffer_append(text, contents.data, contents.size);
     memory_free(data);
-    return STATUS_OK;
+    return utf8 ? STATUS_OK : store_fail(call, STATUS_DENIED, "%s: " TEXT_IS_UTF16, source->path);
 }
 
 static enum status fetch_from_file(const struct s3_key_source *source, struct store_call *call, struct s3_keys *keys)

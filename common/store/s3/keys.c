@@ -1,7 +1,6 @@
 /* See keys.h. */
 #include "common/store/s3/keys.h"
 
-#include "common/base/encoding.h"
 #include "common/json/json.h"
 #include "common/store/s3/response.h"
 
@@ -100,13 +99,8 @@ bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *prof
                                         "aws_security_token"};
     struct string values[ARRAY_COUNT(names)] = {{0}};
     struct string section = STRING("default");
-    struct text_decoder decoder;
-    struct buffer decoded = {0};
 
-    text_decoder_init(&decoder);
-    text_decoder_add(&decoder, file, &decoded);
-    text_decoder_end(&decoder, &decoded);
-    for (struct string text = {.data = (const char *)decoded.data, .size = decoded.size}; text.size > 0;) {
+    for (struct string text = {.data = (const char *)file.data, .size = file.size}; text.size > 0;) {
         struct string line = take_until(&text, STRING("\r\n"));
 
         section = string_starts_with(line, STRING("[")) ? file_section(line) : section;
@@ -118,10 +112,7 @@ bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *prof
             }
         }
     }
-    const bool valid = s3_keys_set(keys, values[0], values[1], values[2].size > 0 ? values[2] : values[3]);
-
-    buffer_deinit(&decoded);
-    return valid;
+    return s3_keys_set(keys, values[0], values[1], values[2].size > 0 ? values[2] : values[3]);
 }
 
 bool s3_keys_from_web_identity(struct s3_keys *keys, const struct xml_document *response)

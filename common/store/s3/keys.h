@@ -17,7 +17,7 @@ struct s3_keys {
 MUST_USE bool s3_keys_set(struct s3_keys *keys, struct string id, struct string secret, struct string token);
 /* Amazon's shared credentials file: aws_access_key_id, aws_secret_access_key and aws_session_token, in the section
  * `profile`. Lines before any section belong to "default". Accepts what any of Amazon's tools does: names in any case,
- * ':' for '=', quotes, comments after a blank, and the encodings of base/encoding.h. */
+ * ':' for '=', quotes, and comments after a blank. The caller has removed a byte-order mark. */
 MUST_USE bool s3_keys_from_file(struct s3_keys *keys, struct bytes file, const char *profile);
 /* The response to AssumeRoleWithWebIdentity. */
 MUST_USE bool s3_keys_from_web_identity(struct s3_keys *keys, const struct xml_document *response);

@@ -92,8 +92,6 @@ static void lines_are_the_same_whoever_saved_them(void **state)
         STRING("\xef\xbb\xbfone \r\ntwo\r\n"),
         STRING("one \r\n\r\n\xef\xbb\xbftwo"),
         STRING("one \rtwo\r"),
-        STRING("\xff\xfeo\0n\0e\0 \0\r\0\n\0t\0w\0o\0\r\0\n\0"),
-        STRING("\0o\0n\0e\0 \0\n\0t\0w\0o"),
     };
     struct fixture *fixture = *state;
 
@@ -105,6 +103,35 @@ static void lines_are_the_same_whoever_saved_them(void **state)
         assert_next(fixture, NULL, "two");
         assert_int_equal(next(fixture), STATUS_END);
     }
+}
+
+static void utf16_is_refused_once(void **state)
+{
+    struct fixture *fixture = *state;
+
+    produce_input_add(&fixture->input, bytes_of_string(STRING("\xff\xfeo\0\n\0t\0\n\0")));
+    produce_input_end(&fixture->input);
+    assert_int_equal(next(fixture), STATUS_INVALID);
+    assert_non_null(strstr(fixture->why, "UTF-16; save it as UTF-8"));
+    assert_int_equal(next(fixture), STATUS_END);
+}
+
+static void a_binary_line_keeps_its_bytes(void **state)
+{
+    const struct string lines[] = {STRING("a\0b\0"), STRING("\x08\r\x10\r"), STRING("\xef\xbb\xbf\x01")};
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(lines); i++) {
+        begin(fixture, (struct produce_input_options){0});
+        produce_input_add(&fixture->input, bytes_of_string(lines[i]));
+        produce_input_end(&fixture->input);
+        assert_int_equal(next(fixture), STATUS_OK);
+        assert_true(bytes_equal(fixture->record.draft.value, bytes_of_string(lines[i])));
+    }
+    begin(fixture, (struct produce_input_options){.key_delimiter = STRING("\x01")});
+    add(fixture, "k\x01text\r\nk\x01\x10\r\n");
+    assert_next(fixture, "k", "text");
+    assert_next(fixture, "k", "\x10\r");
 }
 
 static void with_a_delimiter_every_byte_counts(void **state)
@@ -402,6 +429,8 @@ int test_produce_input(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_line_is_a_record_however_the_bytes_come, setup, teardown),
         cmocka_unit_test_setup_teardown(a_whole_input_is_one_record, setup, teardown),
+        cmocka_unit_test_setup_teardown(utf16_is_refused_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_binary_line_keeps_its_bytes, setup, teardown),
         cmocka_unit_test_setup_teardown(with_a_delimiter_every_byte_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(lines_are_the_same_whoever_saved_them, setup, teardown),
         cmocka_unit_test_setup_teardown(a_long_delimiter_may_be_cut_anywhere, setup, teardown),

@@ -48,7 +48,6 @@ static void a_file_is_read_as_people_save_it(void **state)
     const struct string texts[] = {
         STRING("# mine\nlinger.ms=50\nacks=all\n"),
         STRING("\xef\xbb\xbflinger.ms = 50\r\n\r\nacks: all\r\n"),
-        STRING("\xff\xfel\0i\0n\0g\0e\0r\0.\0m\0s\0=\0" "5\0" "0\0\r\0\n\0a\0c\0k\0s\0=\0a\0l\0l\0"),
     };
     struct fixture fixture;
 
@@ -61,6 +60,8 @@ static void a_file_is_read_as_people_save_it(void **state)
         assert_null(property_options_get(&fixture.given, "linger"));
         end(&fixture);
     }
+    assert_false(read_text(&fixture, STRING("\xff\xfex\0=\0y\0")));
+    end(&fixture);
 }
 
 static void a_file_may_have_an_applications_own_properties(void **state)
@@ -78,7 +79,7 @@ static void a_file_may_have_an_applications_own_properties(void **state)
     }
 }
 
-static void a_token_file_is_read_as_people_save_it(void **state)
+static void a_token_file_may_have_a_mark_but_not_be_utf16(void **state)
 {
     const struct string texts[] = {STRING("\xef\xbb\xbfx.y \r\n"), STRING("\xff\xfe \0x\0.\0y\0\r\0\n\0")};
     struct runtime_workers *workers = runtime_workers_create(NULL);
@@ -100,9 +101,13 @@ static void a_token_file_is_read_as_people_save_it(void **state)
         property_options_add_weak(&given, STRING("sasl.oauthbearer.token.endpoint.url"), string_of(url), "-X");
         property_options_add(&given, STRING("security.protocol"), STRING("SASL_PLAINTEXT"), "-X");
         property_options_add(&given, STRING("sasl.mechanism"), STRING("OAUTHBEARER"), "-X");
-        assert_int_equal(client_security_init(&security, &given, runtime_loop_env(loop)->disk, secret, &problem),
-                         STATUS_OK);
-        assert_string(security.sasl.bearer_token(security.identity, &given.arena), "x.y");
+        if (client_security_init(&security, &given, runtime_loop_env(loop)->disk, secret, &problem) == STATUS_OK) {
+            assert_int_equal(i, 0);
+            assert_string(security.sasl.bearer_token(security.identity, &given.arena), "x.y");
+        } else {
+            assert_int_equal(i, 1);
+            assert_non_null(strstr(problem.text, "UTF-16; save it as UTF-8"));
+        }
         assert_int_equal(unlink(path), 0);
         client_security_deinit(&security);
         property_options_deinit(&given);
@@ -125,7 +130,7 @@ int test_given(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_read_as_people_save_it),
         cmocka_unit_test(a_file_may_have_an_applications_own_properties),
-        cmocka_unit_test(a_token_file_is_read_as_people_save_it),
+        cmocka_unit_test(a_token_file_may_have_a_mark_but_not_be_utf16),
         cmocka_unit_test(a_file_that_is_none_is_refused),
     };
 

@@ -193,12 +193,12 @@ static void assert_password(struct string contents, const char *expected)
     assert_non_null(file);
     assert_int_equal(fwrite(contents.data, 1, contents.size, file), contents.size);
     rewind(file);
-    assert_int_equal(password_from_file(file, password), expected != NULL);
+    assert_int_equal(password_from_file(file, password) == 0, expected != NULL);
     assert_string_equal(password, expected != NULL ? expected : "");
     assert_int_equal(fclose(file), 0);
 }
 
-static void password_files_are_decoded(void **state)
+static void a_password_is_the_first_line_of_a_utf8_file(void **state)
 {
     char longest[PASSWORD_MAX] = {0};
 
@@ -207,16 +207,16 @@ static void password_files_are_decoded(void **state)
     assert_password(STRING("x\ny\n"), "x");
     assert_password(STRING(" two words "), " two words ");
     assert_password(STRING("\xef\xbb\xbfpw\r\nrest"), "pw");
-    assert_password(STRING("\xff\xfep\0\xe9\0\r\0\n\0"), "p\xc3\xa9");
-    assert_password(STRING("\xfe\xff\0p\x01\n\0\n"), "p\xc4\x8a");
+    assert_password(STRING("\xff\xfep\0\xe9\0\r\0\n\0"), NULL);
+    assert_password(STRING("\xfe\xff\0p\x01\n\0\n"), NULL);
     memset(longest, 'x', PASSWORD_MAX - 2);
     assert_password(string_of(longest), longest);
     longest[PASSWORD_MAX - 2] = 'x';
     assert_password(string_of(longest), NULL);
 }
 
-/* Both plans lack a topic, which is reported only after the JSON has been parsed. */
-static void plans_may_have_a_byte_order_mark(void **state)
+/* The plan lacks a topic, which is reported only after the JSON has been parsed. */
+static void plans_may_have_a_mark_but_not_be_utf16(void **state)
 {
     static const char plan[] = "{\"partitions\":[{}]}\r\n";
     struct fixture *fixture = *state;
@@ -232,7 +232,7 @@ static void plans_may_have_a_byte_order_mark(void **state)
         assert_int_equal(fclose(file), 0);
         assert_int_equal(run(fixture, "move apply plan"), 1);
         assert_int_equal(unlink("plan"), 0);
-        assert_non_null(strstr(fixture->errors, "partition 1 of the plan"));
+        assert_non_null(strstr(fixture->errors, wide ? "UTF-16; save it as UTF-8" : "partition 1 of the plan"));
     }
 }
 
@@ -328,8 +328,8 @@ int test_run(void)
         TEST(commands_that_are_advised_name_the_cluster),
         TEST(scripts_purge_without_being_asked),
         TEST(passwords_come_from_files),
-        TEST(password_files_are_decoded),
-        TEST(plans_may_have_a_byte_order_mark),
+        TEST(a_password_is_the_first_line_of_a_utf8_file),
+        TEST(plans_may_have_a_mark_but_not_be_utf16),
         TEST(results_that_cannot_be_written_are_an_error),
         TEST(all_errors_are_explained_as_json_too),
         TEST(commands_in_help_stand_alone),

@@ -62,8 +62,6 @@ static void a_profile_is_read_as_people_save_it(void **state)
         STRING("bootstrap=\"a:1\"\ncontrollers = \"b:2\"\n"),
         STRING("bootstrap='a:1'\ncontrollers = 'b:2'\n"),
         STRING("\n\n Bootstrap = a:1 \n\t\nCONTROLLERS=\tb:2\n\n"),
-        STRING("\xff\xfe" "b\0o\0o\0t\0s\0t\0r\0a\0p\0=\0a\0:\0" "1\0\r\0\n\0"
-               "c\0o\0n\0t\0r\0o\0l\0l\0e\0r\0s\0=\0b\0:\0" "2\0"),
     };
     struct fixture *fixture = *state;
 
@@ -76,6 +74,7 @@ static void a_profile_is_read_as_people_save_it(void **state)
         assert_string_equal(fixture->cli.controllers.items[0].host, "b");
         assert_int_equal(fixture->cli.controllers.items[0].port, 2);
     }
+    assert_false(find(fixture, STRING("\xff\xfe\nbootstrap=a:1\n")));
 }
 
 static void one_kind_of_server_is_enough(void **state)

@@ -110,16 +110,14 @@ static void line_numbers_count_joined_lines(void **state)
 }
 
 /* As Windows' editors save them. */
-static void marks_and_utf16_change_nothing(void **state)
+static void a_mark_is_skipped_and_utf16_is_refused(void **state)
 {
     static const char utf16[] = "\xff\xfe" "k\0e\0y\0=\0v\0\r\0\n"; /* the literal's end is the last zero */
     struct fixture *fixture = *state;
 
     assert_one(fixture, "\xef\xbb\xbfkey=v\r\n", "key", "v");
-    assert_int_equal(parse(fixture, utf16, sizeof(utf16)), STATUS_OK);
-    assert_int_equal(fixture->properties.count, 1);
-    assert_string_equal(fixture->properties.items[0].key.data, "key");
-    assert_string_equal(fixture->properties.items[0].value.data, "v");
+    assert_int_equal(parse(fixture, utf16, sizeof(utf16)), STATUS_INVALID);
+    assert_string_equal(fixture->problem.text, "the text is UTF-16; save it as UTF-8");
 }
 
 static void escapes_stand_for_characters(void **state)
@@ -221,7 +219,7 @@ int main(void)
         TEST(comments_and_empty_lines_are_skipped),
         TEST(a_backslash_joins_lines),
         TEST(line_numbers_count_joined_lines),
-        TEST(marks_and_utf16_change_nothing),
+        TEST(a_mark_is_skipped_and_utf16_is_refused),
         TEST(escapes_stand_for_characters),
         TEST(escapes_that_are_no_character_are_refused),
         TEST(bytes_that_are_no_utf8_are_refused),

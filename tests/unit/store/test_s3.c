@@ -675,8 +675,8 @@ static void the_probe_fails_where_a_reader_would(void **state)
 static void credentials_are_read_as_people_write_them(void **state)
 {
     static const char *const files[] = {
-        "\357\273\277aws_access_key_id=id\naws_secret_access_key=#a;b:=",
-        "\xef\xbb\xbf[other]\naws_session_token=no\n[default]\naws_access_key_id=id\naws_secret_access_key=#a;b:=",
+        "aws_access_key_id=id\naws_secret_access_key=#a;b:=",
+        "[other]\naws_session_token=no\n[default]\naws_access_key_id=id\naws_secret_access_key=#a;b:=",
         "[default]\raws_access_key_id = \"id\"\raws_secret_access_key = '#a;b:=' # rotated\r",
         "[ default ] ; main\n  AWS_ACCESS_KEY_ID: id\t; ours\n  Aws_Secret_Access_Key : #a;b:=\n#aws_session_token=no",
         "[profile default]\naws_access_key_id=id\naws_secret_access_key=#a;b:=\n[default2]\naws_access_key_id=no",
@@ -696,8 +696,10 @@ static void credentials_are_read_as_people_write_them(void **state)
     expect_signed(0, "d", "x-amz-security-token: e\r\n");
     write_file("[other]\naws_access_key_id=a\naws_secret_access_key=b\n");
     expect_refusal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), "in [none]");
-    write_file("[default]\naws_access_key_id=a\naws_secret_access_key=b\n");
+    write_file("\357\273\277aws_access_key_id=a\naws_secret_access_key=b\n");
     assert_int_equal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), STATUS_OK);
+    write_file("\xff\xfe[");
+    expect_refusal(open_bucket(join(S3 "credentials.file=", world.file), TEXTS("AWS_PROFILE=none")), "is UTF-16");
 }
 
 static void a_container_gets_its_keys_from_its_agent(void **state)

@@ -126,31 +126,22 @@ static void what_is_wrong_is_named(void **state)
                    "ssl.keystore.location: must be set: a TLS listener requires a private key and a certificate");
 }
 
-static void pem_files_may_be_saved_by_windows(void **state)
+static void pem_files_may_have_marks_but_not_be_utf16(void **state)
 {
     struct fixture *fixture = *state;
     struct buffer marked;
-    struct buffer wide;
 
     buffer_init(&marked);
     buffer_append(&marked, "\xef\xbb\xbf", 3);
     buffer_append(&marked, fixture->server.certificate.data, fixture->server.certificate.size);
     put(fixture, "server.pem", &fixture->server.key, &marked);
-    buffer_init(&wide);
-    buffer_append(&wide, "\xff\xfe", 2);
-    for (size_t i = 0; i < fixture->authority.certificate.size; i++) {
-        const uint8_t unit[] = {fixture->authority.certificate.data[i], 0};
-
-        buffer_append(&wide, " \0\r", unit[0] == '\n' ? 4 : 0);
-        buffer_append(&wide, unit, 2);
-    }
-    put(fixture, "ca.pem", &wide, NULL);
     struct tls *tls = create(fixture);
 
     assert_non_null(tls);
     tls_destroy(tls);
+    put_text(fixture, "ca.pem", "\xff\xfe-");
+    assert_refused(fixture, "ssl.truststore.location: ca.pem: the text is UTF-16; save it as UTF-8");
     buffer_deinit(&marked);
-    buffer_deinit(&wide);
 }
 
 static void cipher_suites_have_the_standards_names_or_openssls(void **state)
@@ -259,7 +250,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_is_wrong_is_named),
         TEST(cipher_suites_have_the_standards_names_or_openssls),
-        TEST(pem_files_may_be_saved_by_windows),
+        TEST(pem_files_may_have_marks_but_not_be_utf16),
         TEST(pem_may_be_written_on_one_line),
         TEST(what_changed_is_taken_and_what_is_damaged_is_not),
         TEST(a_certificate_expires_with_its_issuer),
