@@ -10,7 +10,8 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REAL = ("check", "tests/support/cpu_time.py", "tests/support/check_times.py", "tests/support/ctest_count.py")
+REAL = ("check", "tests/check.sh", "tests/support/cpu_time.py", "tests/support/check_times.py",
+        "tests/support/ctest_count.py")
 TOOLS = ("apt-get", "cmake", "ctest", "ninja", "npm", "python3", "setarch", "sudo")
 # BEHAVIOUR holds further cases for the command line.
 STUB = r"""#!/bin/sh
@@ -33,10 +34,9 @@ esac
 class Tree(unittest.TestCase):
     def setUp(self) -> None:
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.text = (ROOT / "check").read_text(encoding="utf-8")
+        self.text = (ROOT / "tests/check.sh").read_text(encoding="utf-8")
         scripts = {*re.findall(r"(?:tests|deploy)/[\w/]+\.sh", self.text), *(f"stubs/{tool}" for tool in TOOLS),
-                   "build/release/bin/millrace", "build/release/bin/millrace-sim", "build/tsan/bin/millrace",
-                   "tests/released/1/check", "tests/released/1/check-interface"}
+                   "build/release/bin/millrace", "build/release/bin/millrace-sim", "build/tsan/bin/millrace"}
         for name in (*scripts, *REAL):
             path = self.root / name
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -89,6 +89,15 @@ class Parts(Tree):
         for part, packages in (("install", "extended"), ("unit", "check"), ("smoke", "basics")):
             self.check(part)
             self.assertEqual(self.calls.splitlines()[0], f"deploy/packages.sh {packages}")
+
+    def test_the_help_is_short_and_the_list_has_the_parts(self) -> None:
+        self.assertEqual(re.findall(r"(?m)^  \./check ?(\w*)", self.check("--help")), ["", "quick", "long"])
+        self.assertIn("\n  hostile ", self.check("--list"))
+
+    def test_released_is_one_counted_suite(self) -> None:
+        output = self.check("released", code=1, behaviour="*released/run.sh*) echo '7 passed, 2 failed'; exit 1 ;;")
+        self.assertIn("tests/released/run.sh build/debug/bin\n", self.calls)
+        self.assertRegex(output, r"\nreleased +7 passed, 2 failed ")
 
     def test_wrong_arguments_are_refused(self) -> None:
         for words in (["nothing"], ["long", "smoke"], ["smoke", "long"]):

@@ -33,7 +33,7 @@ class Checkers(unittest.TestCase):
     def test_what_is_new(self):
         files = tools.new_files()
         self.assertIn("tests/lint/tools.py", files)
-        self.assertNotIn("check", files)
+        self.assertNotIn("tests/check.sh", files)
         self.assertTrue(tools.is_shell("check"))
         self.assertFalse(tools.is_shell("LICENSE"))
 
