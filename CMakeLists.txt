@@ -1,11 +1,10 @@
 # Millrace. One static library per folder; each folder's CMakeLists.txt names its sources and what it may use, so the
-# library graph is the layer diagram:
+# library graph is the layer diagram. These are the main layers; tests/lint/tidy.py has that of every folder.
 #
-#   base < wire, batch < metadata < env < runtime  common/, pure C up to env; only runtime knows libuv
-#   env < tls < runtime                           only tls knows sessions of OpenSSL
-#   base < config, trace, metrics < rpc, http     common/, servers' shared plumbing
-#   quorum < state < api                         controller/; only quorum knows the Raft library
-#   log < replica < cluster < server             storage-node/; tests/lint/tidy.py has every folder's layer
+#   base < batch, env, metrics, trace < tls, wire < metadata < config   common/; only tls knows sessions of OpenSSL
+#   config < rpc, runtime < http < client                               common/; only runtime knows libuv
+#   quorum < state < machine < api                                      controller/; only quorum knows the Raft library
+#   log < replica < cluster < server                                    storage-node/
 cmake_minimum_required(VERSION 3.25)
 file(STRINGS common/base/version.h version REGEX "define MILLRACE_VERSION")
 string(REGEX MATCH "[0-9.]+" version "${version}")
@@ -175,15 +174,11 @@ foreach(folder
         cli/schemas
         cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/registry cli/setup cli
         tests/bench tests/hostile)
-    if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-        add_subdirectory(${folder})
-    endif()
+    add_subdirectory(${folder})
 endforeach()
 if(MILLRACE_TESTS)
     foreach(folder tests/unit tests/sim tests/search tests/lint)
-        if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-            add_subdirectory(${folder})
-        endif()
+        add_subdirectory(${folder})
     endforeach()
 endif()
 if(NOT MILLRACE_FUZZ)
