@@ -34,9 +34,9 @@ from end_to_end import PARTITIONS, SIZE
 from measuring import cpu_seconds
 from versus_report import spread
 
-# From tests/conformance.
-apps, clients, kafka_broker, mirror_pair, wire = map(importlib.import_module,
-                                                     ("apps", "clients", "kafka_broker", "mirror_pair", "wire"))
+# From tests/conformance. The first import adds its subfolders to the path.
+clients, apps, kafka_broker, mirror_pair, wire = map(importlib.import_module,
+                                                     ("clients", "apps", "kafka_broker", "mirror_pair", "wire"))
 
 PARTS = ("copy", "lag", "idle", "compare")
 LINK = "source"

@@ -14,6 +14,11 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.path.join(ROOT, 'build', 'conformance')
 OUTPUT_SHOWN = 2000
 
+# The folders of the parts. Their modules are imported by file name, once this module has been imported.
+SUBJECTS = ('command_line', 'consumer_groups', 'documentation', 'ecosystem', 'mirroring', 'protocol', 'record_schemas',
+            'replication', 'security', 'share_groups', 'tiered_storage', 'web_api')
+sys.path += [os.path.join(HERE, subject) for subject in SUBJECTS]
+
 
 def expect(what, expected, got):
     if expected != got:

@@ -16,7 +16,7 @@ import re
 import sys
 import zipfile
 
-SCHEMAS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'common', 'wire', 'schema')
+SCHEMAS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', '..', 'common', 'wire', 'schema')
 sys.dont_write_bytecode = True
 sys.path.insert(0, SCHEMAS)
 import kmsg  # noqa: E402  (its folder has to be on the path first)

@@ -13,7 +13,7 @@ SAMPLE_FOLDERS = ('debug', 'clang', 'release')
 def compare():
     clients.java_class_path('client')
     clients.java_class_path('tools')
-    output = command([sys.executable, '-B', os.path.join(HERE, 'schema_compare.py'), '--jar',
+    output = command([sys.executable, '-B', os.path.join(HERE, 'protocol', 'schema_compare.py'), '--jar',
                       clients.jar('client', 'kafka-clients'), '--metadata-jar', clients.jar('tools', 'kafka-metadata'),
                       '--group-jar', clients.jar('tools', 'kafka-group-coordinator'),
                       '--transaction-jar', clients.jar('tools', 'kafka-transaction-coordinator'),

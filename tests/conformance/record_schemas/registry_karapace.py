@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Moves a `_schemas` from Karapace to the built-in registry and back. Karapace has no package, so this is not in CI.
 
-    tests/conformance/registry_karapace.py COMMAND...     for example: karapace/bin/python -m karapace
+    PYTHONPATH=tests/conformance tests/conformance/record_schemas/registry_karapace.py COMMAND...
+
+COMMAND starts Karapace, for example: karapace/bin/python -m karapace
 """
 import contextlib
 import os

@@ -1,7 +1,7 @@
 """The registry's rules on generated pairs of schemas: Avro's verdicts and stored text against Apache's library, and
 JSON Schema's verdicts against a validator (serializers/json_verdicts.py).
 
-    schema_rules.py PAIRS    runs only these tests; CONFORMANCE_SEED chooses the pairs
+    PYTHONPATH=tests/conformance schema_rules.py PAIRS    runs only these tests; CONFORMANCE_SEED chooses the pairs
 """
 import collections
 import copy

@@ -4,8 +4,9 @@
 To record access_kafka.txt again, start an empty Apache Kafka as one process with both roles, with listeners named
 PLAINTEXT and CONTROLLER on 127.0.0.1 and with the settings that the first command prints:
 
-    tests/conformance/access_matrix.py settings
-    tests/conformance/access_matrix.py record BROKER_HOST:PORT CONTROLLER_HOST:PORT"""
+    export PYTHONPATH=tests/conformance
+    tests/conformance/security/access_matrix.py settings
+    tests/conformance/security/access_matrix.py record BROKER_HOST:PORT CONTROLLER_HOST:PORT"""
 import os
 import sys
 

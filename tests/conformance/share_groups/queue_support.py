@@ -24,7 +24,7 @@ GROUP_RESOURCE = 32
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 COORDINATOR_ERRORS = (14, 15, 16)  # it is loading, not available, or on another node
 RECORD_LIMIT = 1  # ShareAcquireMode
-RECORDED = pathlib.Path(HERE, 'queues_kafka.json')
+RECORDED = pathlib.Path(HERE, 'share_groups', 'queues_kafka.json')
 RECORDING_LOCK = threading.Lock()
 # Held while a test deletes a queue's topic, or lists all groups: a list fails if a topic goes away under it.
 DELETING = threading.Lock()

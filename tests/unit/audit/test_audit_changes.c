@@ -1,4 +1,4 @@
-/* What the audit log says about administrative requests. tests/conformance/audit.py has the common ones. */
+/* What the audit log says about administrative requests. tests/conformance/security/audit.py has the common ones. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

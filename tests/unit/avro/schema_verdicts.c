@@ -1,6 +1,6 @@
-/* schema_verdicts avro|json: judges pairs of schemas for tests/conformance/schema_rules.py. It reads a reader's
- * and a writer's schema, a line each, and prints a line: the verdict, the first finding and the reader's stored form,
- * separated by tabs. */
+/* schema_verdicts avro|json: judges pairs of schemas for tests/conformance/record_schemas/schema_rules.py. It reads a
+ * reader's and a writer's schema, a line each, and prints a line: the verdict, the first finding and the reader's
+ * stored form, separated by tabs. */
 #include "common/schema/avro/avro_rules.h"
 #include "common/schema/json/json_rules.h"
 

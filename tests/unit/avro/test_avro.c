@@ -1,5 +1,5 @@
 /* Avro's schemas, decoder and encoder. JSON is written here with single quotes, and payloads in hexadecimal.
- * tests/conformance/serializers.py compares with Apache's library. */
+ * tests/conformance/record_schemas/serializers.py compares with Apache's library. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* A registry's rules for Avro. tests/conformance/schema_rules.py compares them with Apache's library. */
+/* A registry's rules for Avro. tests/conformance/record_schemas/schema_rules.py compares them with Apache's library. */
 #include "common/schema/avro/avro_rules.h"
 #include "tests/unit/avro/rules_check.h"
 

@@ -1,4 +1,4 @@
-/* How HTTP Basic authentication slows down guessing. tests/conformance/https.py has stored users and ACLs. */
+/* How HTTP Basic authentication slows down guessing. tests/conformance/security/https.py has stored users and ACLs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

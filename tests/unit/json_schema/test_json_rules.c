@@ -1,4 +1,5 @@
-/* A registry's rules for JSON Schema. tests/conformance/schema_rules.py checks the verdicts with a validator. */
+/* A registry's rules for JSON Schema. tests/conformance/record_schemas/schema_rules.py checks the verdicts with a
+ * validator. */
 #include "common/schema/json/json_rules.h"
 #include "tests/unit/avro/rules_check.h"
 
