@@ -474,6 +474,24 @@ class Records:
         self.topic('twice', settings=('--config', 'retention.ms=7654321'))
         expect_in('the last value', '7654321', self.call('config', 'get', 'topic', 'twice', '-o', 'json').stdout)
 
+    def binary_files_keep_their_bytes(self):
+        files = (b'\x0a\x05alice\x10\x0d', b'a\0b\0\n\0', b'\xef\xbb\xbf\x01\r\n')
+        path = self.folder / 'input'
+        self.topic('bytes')
+        for data in files:
+            path.write_bytes(data)
+            expect_in('note', 'is sent as one record', self.call('produce', 'bytes', 'input').stderr)
+        with path.open('rb') as file:
+            subprocess.run(self.words('produce', 'bytes'), stdin=file, capture_output=True, timeout=HANG_SECONDS,
+                           check=True)
+        expect_in('warning', '--whole', self.call('produce', 'bytes', text='a\0b\0\r').stderr)
+        path.write_bytes(b'\xff\xfea\0\n\0')
+        expect_in('error', 'UTF-16; save it as UTF-8', self.call('produce', 'bytes', 'input', code=1).stderr)
+        self.call('produce', 'bytes', '--whole', 'input')
+        stored = subprocess.run(self.words('consume', 'bytes', '--exit', '--format', '%s|'), capture_output=True,
+                                timeout=HANG_SECONDS, check=True).stdout
+        expect('records', [*files, files[-1], b'a\0b\0\r', path.read_bytes(), b''], stored.split(b'|'))
+
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)
         self.call('topic', 'empty', 'full', code=1)
@@ -499,7 +517,8 @@ def run(suite):
                          records.a_group_starts_at_the_beginning_of_added_partitions,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
-                         records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place):
+                         records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place,
+                         records.binary_files_keep_their_bytes):
                 suite.test(test.__name__, test)
             for test in daily_commands.TESTS:
                 suite.test(test.__name__, functools.partial(test, records))
