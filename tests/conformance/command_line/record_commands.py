@@ -491,6 +491,11 @@ class Records:
         stored = subprocess.run(self.words('consume', 'bytes', '--exit', '--format', '%s|'), capture_output=True,
                                 timeout=HANG_SECONDS, check=True).stdout
         expect('records', [*files, files[-1], b'a\0b\0\r', path.read_bytes(), b''], stored.split(b'|'))
+        path.write_bytes(b'1\x01alice\n2\x01bob\n')
+        self.topic('export')
+        self.call('produce', 'export', 'input')
+        expect('lines with a control character', '7 5 ',
+               self.call('consume', 'export', '--exit', '--format', '%S ').stdout)
 
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)
