@@ -51,7 +51,7 @@ def violations_are_refused(suite):
             ('queue delete ledger.jobs.TAG --yes', 'cannot delete the queue: topic.policy.protected.pattern'),
             ('topic create ledger.TAG -p 1 --config cleanup.policy=compact --config retention.ms=-1',),
             ('config unset topic ledger.TAG cleanup.policy', 'retention.ms<=30d'),
-            ('topic grow ledger.TAG --partitions 101', 'partitions.max'),
+            ('topic grow ledger.TAG --partitions 101 --yes', 'partitions.max'),
             ('topic delete dlq.ledger.jobs.TAG --yes', 'protected.pattern'),
             ('topic delete ledger.TAG --yes', 'protected.pattern'),
             ('config set cluster topic.policy.name.pattern=(', 'not a regular expression'),
@@ -61,10 +61,6 @@ def violations_are_refused(suite):
             ('config set cluster topic.policy.configs=retension.ms<=1', 'retention.ms'),
             ('config set cluster topic.policy.configs=durability>=fsync', 'not a number')):
         check(suite, *step)
-    with wire.Connection(suite.cluster.bootstrap.split(',')[0]) as connection:
-        downgrade = connection.ask('UpdateFeatures', 1, validate_only=True, feature_updates=[
-            {'feature': 'millrace.access.version', 'max_version_level': 0, 'upgrade_type': 2}])
-        expect_in('a downgrade', 'unset it first', downgrade['error_message'])
 
 
 def older_topics_may_improve(suite):

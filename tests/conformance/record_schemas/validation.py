@@ -66,7 +66,7 @@ class Steps:
         expect('warnings without a registry', [], cluster.warnings())
         cluster.run('topic', 'create', 'typed', '-p', '1', '-c', VALIDATE)
         await_equal('warnings', ['does not exist'], cluster.warnings)
-        cluster.run('topic', 'create', '_schemas', '-p', '2')
+        cluster.run('topic', 'create', '_schemas', '-p', '2', '-c', 'remote.backup.enable=false')
         await_equal('warnings', ['cleanup.policy=compact', 'remote.backup', '2 partitions'], cluster.warnings)
         expect_in('the question', 'cannot be decoded', cluster.attempt('topic', 'delete', '_schemas').stderr)
         cluster.run('topic', 'delete', '_schemas', '--yes')

@@ -375,7 +375,8 @@ def tiering_by_rights(teams):
         return [figures.get('remote_bytes'), figures.get('remote_end_offset')]
 
     def her_deleted_sizes():
-        return [topic['bytes'] for topic in teams.json('--profile tina topic ls --deleted')['deleted_topics']]
+        return [topic['bytes'] for topic in teams.json('--profile tina topic ls --deleted')['deleted_topics']
+                if topic['name'] == 'bygone']
 
     def her_probes():
         output = subprocess.run([MILLRACE, '--profile', 'tina', 'doctor', '-o', 'json'], capture_output=True,

@@ -353,7 +353,8 @@ class Tiering(TieredCluster):
         return report
 
     def the_cluster_is_restored_from_the_store_alone(self):
-        for topic, configs in (('copied', {'remote.backup.enable': 'true', 'cleanup.policy': 'compact'}), ('lost', {})):
+        for topic, configs in (('copied', {'remote.backup.enable': 'true', 'cleanup.policy': 'compact'}),
+                               ('lost', {'remote.backup.enable': 'false'})):
             self.create(topic, configs=configs)
             self.run('produce', topic, '-K', ':', input='a:1\nb:2\n')
         self.written |= {'copied': [[(0, '1'), (1, '2')]], 'lost': [[]]}

@@ -30,7 +30,7 @@ class Undelete(LoadedCluster):
     def create(self, partitions):
         """Retries, because the controller refuses a tiered topic until it has marked the store."""
         self.run_until_done('topic', 'create', 'events', '-p', str(partitions), '-c', 'remote.storage.enable=true',
-                            '--if-not-exists')
+                            '--replicas', '1', '--if-not-exists')
 
     def start(self):
         self.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered', '--set=remote.local.keep.ms=0',

@@ -50,7 +50,7 @@ def await_uploads(world, records, name='kept'):
 
 def all_tools_agree(world):
     world.run('topic', 'create', 'kept', '-p', '2', '--replicas', '1', '--config', 'remote.storage.enable=true')
-    world.run('topic', 'create', 'plain')
+    world.run('topic', 'create', 'plain', '--config', 'remote.backup.enable=false')
     for partition in '01':
         world.run('produce', 'kept', '-p', partition, input='a\nb\nc\n')
     totals = await_uploads(world, 6)

@@ -27,8 +27,9 @@ def changes_say_what_they_delete(world):
         return json.loads(world.run('topic', 'set', 'aged', setting, '--dry-run', '-o', 'json'))
 
     expect_in('a new topic', 'retention.ms: no limit', attempt(world, 'topic create aged -c retention.ms=-1')[2])
-    records = '{"value": "old", "timestamp": "2020-01-01T00:00"}\n' * 3 + '{"value": "new"}\n'
+    records = '{"value": "old", "timestamp": "2020-01-01T00:00"}\n' * 3
     expect('notes about the zone', 1, attempt(world, 'produce aged -J', text=records)[2].count('read as UTC'))
+    attempt(world, 'produce aged', text='new\n')
     expect_in('a start time', 'read as UTC', attempt(world, 'consume aged -e --from 2020-01-01')[2])
     expect_in('a reset', 'read as UTC', attempt(world, 'group seek aged aged --to 2020-01-01 --dry-run')[2])
     wait_until('the estimate', HANG_SECONDS, lambda: preview('retention.ms=7').get('estimated_deleted_records') == 4)
