@@ -220,13 +220,12 @@ def serves_the_registry_on_the_nodes_only():
     assert "publishNotReadyAddresses" not in render(on)["Service", "kafka-registry"]["spec"]
 
 
-def names_the_cluster_in_a_way_that_older_images_ignore():
+def names_the_cluster():
     rendered = yaml.safe_load_all(helm("template", "-n", "shop", "kafka", values={}).stdout)
     servers = [item["spec"]["template"]["spec"]["containers"][0] for item in rendered
                if item and item["kind"] == "StatefulSet"]
     assert [each["value"] for server in servers for each in server["env"]
             if each["name"] == "KAFKA_CLUSTER_NAME"] == ["kafka.shop"] * 2
-    assert not [word for server in servers for word in server["args"] if "cluster.name" in word]
 
 
 def gives_all_servers_the_same_store():
@@ -579,12 +578,6 @@ def checks_the_cluster_before_a_change():
     assert "fixed at installation" in refusal(same | {"controllers": {"replicas": 3}})
     release.respond("'upgrade --check'*) echo this release cannot read it; exit 3 ;;")
     assert "cannot read it" in refusal(same)
-    for level in (2, 3):
-        release.respond(f"'upgrade --check'*) exit 2 ;; upgrade*) echo millrace.store.version {level} 3 ;;")
-        assert bool(refusal(same)) == (level == 3)
-    release.respond("'upgrade --check'*) exit 2 ;; upgrade*) exit 1 ;;")  # 0.6.0, while a server is down
-    assert "only while all servers respond" in refusal(same | {"image": BASE["image"] | {"tag": "earlier"}})
-    assert refusal(same) is None
 
     release.respond("*) exit 1 ;;")
     assert "auth.alternateSecret" in refusal(same)
@@ -603,7 +596,7 @@ test_all = as_steps(host, [
     gives_link_files_to_the_nodes_only, gives_all_servers_the_same_store, keeps_each_id_on_its_claim,
     frees_the_ids_of_a_zone_only_with_its_claims, serves_the_registry_on_the_nodes_only,
     guards_the_claims_of_an_uninstalled_release, keeps_the_stages_of_a_restore_in_order,
-    names_the_cluster_in_a_way_that_older_images_ignore, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
+    names_the_cluster, gives_every_pod_the_values_of_its_role, scaling_changes_no_pod,
     leaves_replication_to_the_servers, separates_the_machines_of_all_zones,
     has_the_alerts_of_the_programs, renders_without_the_values_that_are_newer_than_0_6,
     mounts_the_token_in_servers_only_on_request, rolls_only_what_the_cluster_can_spare, repairs_broken_pods_in_any_zone,

@@ -1,8 +1,8 @@
-"""The earlier releases from which the tests upgrade. run.sh builds the image millrace:VERSION of each."""
+"""The previous release, from which the tests upgrade. run.sh builds its image millrace:VERSION."""
 from components import ROOT
 from release import CHART, Release, run
 
-COMMITS = {"0.6.0": "fbd4d09c", "0.7.0": "dbe34466"}
+COMMITS = {"0.8.0": "e1c686be"}
 
 
 def image(tag: str) -> dict:

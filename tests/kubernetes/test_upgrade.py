@@ -1,12 +1,12 @@
-"""The life of a release of 0.6.0 with TLS, passwords and zones, under a ledger. The tests share it, in this order."""
+"""The life of a release of 0.8.0 with TLS, passwords and zones, under a ledger. The tests share it, in this order."""
 import earlier
 import pytest
 from components import MACHINES
 from earlier import image, tags
-from release import SECURITY, ZONES, Release, wait_for
+from release import SECURITY, ZONES, Release
 from writer import create_topic, ledger
 
-OLD, NEW = image("0.6.0"), image("new")
+OLD, NEW = image("0.8.0"), image("new")
 FIRST_REVISION, UPGRADED_REVISION = 1, 2
 
 
@@ -42,18 +42,10 @@ def test_each_machine_is_drained_in_turn(upgraded):
         upgraded.wait_until_healthy()
 
 
-def test_a_rollback_to_the_previous_chart_loses_nothing(upgraded):
-    """Helm runs that chart's hooks, which leave the nodes of zones alone."""
-    with ledger(upgraded, "ledger"), upgraded.one_at_a_time():
-        upgraded.rollback(FIRST_REVISION)
-        wait_for("the previous controllers", lambda: tags(upgraded, "controller") == {"0.6.0"})
-        upgraded.wait_until_healthy()
-
-
 def test_one_rollback_replaces_all_pods_unless_they_could_not_read_the_data(upgraded):
     with ledger(upgraded, "ledger"), upgraded.one_at_a_time():
-        upgraded.upgrade(OLD)
-        assert tags(upgraded) == {"0.6.0"}
+        upgraded.rollback(FIRST_REVISION)
+        assert tags(upgraded) == {"0.8.0"}
         upgraded.rollback(UPGRADED_REVISION)
         assert tags(upgraded) == {"new"} and len(upgraded.ready()) == 6
         upgraded.wait_until_healthy()

@@ -11,15 +11,7 @@ refuse() {
 can_read_data() {
     code=0
     said=$(millrace upgrade --check --timeout 10 2>&1) || code=$?
-    if [ "$code" = 2 ]; then
-        # 0.6.0 lacks that option, and this level. It prints the levels only if all servers respond.
-        level=$(millrace upgrade --dry-run --timeout 10 2>/dev/null | awk '$1 == "millrace.store.version" { print $2 }')
-        said="this image cannot read this cluster's data: it does not support millrace.store.version $level"
-        [ -n "$level" ] || unverified=yes
-        [ "${level:-0}" -le 2 ]
-    else
-        [ "$code" != 3 ]
-    fi
+    [ "$code" != 3 ]
 }
 
 servers=$(retry 10 list_servers)
@@ -30,7 +22,6 @@ voters=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
 has "$voters" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
     refuse "controllers.replicas is fixed at installation; it is $voters"
 
-unverified=
 [ "$1" != drain ] || can_read_data || refuse "$said"
 
 needed=
@@ -49,10 +40,3 @@ retry 3 millrace node ls --timeout 10 >/dev/null ||
     refuse "no node can be reached with these values; see docs/kubernetes.md.
 To change the password, use auth.alternateSecret. If you have changed it in its Secret, put the old one back first.
 To repair a cluster that is down, remove no node."
-
-# A server that is ready with this image shows that it can read the data.
-if [ -n "$unverified" ] && ! echo "$servers" | cut -d ' ' -f 6,8 |
-    grep -qxF -e "${IMAGE##*/} fresh" -e "${IMAGE##*/} settled"; then
-    refuse "this image can tell whether it can read this cluster's data only while all servers respond.
-Repair the cluster with its present image first."
-fi

@@ -39,8 +39,6 @@ restart_check() {
     code=0
     if [ "$1" = node ]; then command=node; else command=quorum; fi
     said=$(millrace "$command" restart-check "$2" --ignore-unavoidable --timeout 10 2>&1) || code=$?
-    # 0.6.0 has no check for controllers. Their readiness says the same, a few seconds later.
-    [ "$code" != 2 ] || return 0
     [ "$code" = 0 ] || waits="$waits; $(echo "$said" | head -n 1)"
     return "$code"
 }

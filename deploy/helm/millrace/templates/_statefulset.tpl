@@ -79,7 +79,7 @@ spec:
             - {name: links, mountPath: /etc/millrace/links, readOnly: true}
             {{- end }}
             {{- include "millrace.storeMounts" $root | indent 12 }}
-          args:
+          args:{{ if not $config }} []{{ end }}
             {{- range $key, $value := $config }}
             {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
             {{- if kindIs "slice" $value }}{{ $text = join "," $value }}{{ end }}
@@ -97,7 +97,6 @@ spec:
             - {name: REVISION, value: {{ .revision | quote }}}
             - {name: FIRST_ID, value: {{ .set.firstId | quote }}}
             - {name: CLUSTER_ID, value: {{ $values.clusterId | quote }}}
-            {{- /* Not arguments: an image of 0.6.0 ignores an unknown variable, but refuses an unknown key. */}}
             - {name: KAFKA_CLUSTER_NAME, value: {{ printf "%s.%s" $name $root.Release.Namespace | quote }}}
             - name: KAFKA_MACHINE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
