@@ -17,8 +17,6 @@
 #define PER_CLUSTER(function, series) function " by (" CLUSTER_LABELS ") (" WITH_CLUSTER(series) ")"
 #define PER_CLUSTER_AND(label, function, series)                                                                       \
     function " by (" CLUSTER_LABELS ", " label ") (" WITH_CLUSTER(series) ")"
-/* The series of servers of 0.6.0 and earlier, which export neither their cluster nor their problems. */
-#define OF_OLD_SERVERS(series) "(" series " unless on (job, instance) millrace_cluster_info)"
 
 struct rule {
     const char *name;

@@ -8,19 +8,17 @@
 /* The target labels that tell clusters apart if their servers do not. */
 #define SCRAPE_GROUP "job, namespace, kafka_cluster"
 #define SERVER_CLAIM "millrace:server:cluster"
-#define OLD_SERVERS OF_OLD_SERVERS("millrace_build_info")
 
 static const struct rule recordings[] = {
     /* The first of three sources that knows a target decides.
-     * 1. The server's own report, unless it shares its scrape group with an old server. During an upgrade, the
-     *    controllers of one cluster would otherwise be counted as two clusters, one of them without an active one.
+     * 1. The server's own report.
      * 2. The previous result, for a server that is down or does not know its cluster yet.
      * 3. The target's labels. A target that is down is ours if it has responded as ours, or has the generated job name
      *    or labels. The job that scrapes the partitions would report a node twice. */
     {.name = SERVER_CLAIM,
      .expression =
          "group by (job, instance, " CLUSTER_LABELS ") ("
-         "(millrace_cluster_info{millrace_cluster_id!=\"\"} unless on (" SCRAPE_GROUP ") " OLD_SERVERS ") "
+         "millrace_cluster_info{millrace_cluster_id!=\"\"} "
          "or on (job, instance) (" SERVER_CLAIM " and on (job, instance) "
          "(up == 0 or millrace_cluster_info{millrace_cluster_id=\"\"})) "
          "or on (job, instance) label_replace(label_join(group by (instance, " SCRAPE_GROUP ") ("

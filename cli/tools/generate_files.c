@@ -9,16 +9,12 @@
 #define REFRESH_WITH_TIME_RANGE 2
 #define SORT_ALPHABETICALLY 1
 
-/* The variable `cluster` is a cluster's id, or the job of servers that do not export one. The dashboard uses no
- * recording rule, so that it works without the alerts. */
+/* The variable `cluster` is a cluster's id. The dashboard uses no recording rule, so that it works without the
+ * alerts. */
 #define CLUSTER_CHOICES                                                                                                \
     "query_result(group by (" CLUSTER_LABELS ") ("                                                                     \
-    "last_over_time(millrace_cluster_info{millrace_cluster_id!=\"\"}[$__range]) or label_join(label_join("             \
-    "last_over_time(" OF_OLD_SERVERS("millrace_build_info") "[$__range:]), "                                           \
-    "\"millrace_cluster\", \"\", \"job\"), \"millrace_cluster_id\", \"\", \"job\")))"
-#define CHOSEN(series)                                                                                                 \
-    series " and on (job, instance) (millrace_cluster_info{millrace_cluster_id=\"$cluster\"} or "                      \
-    OF_OLD_SERVERS("millrace_build_info{job=\"$cluster\"}") ")"
+    "last_over_time(millrace_cluster_info{millrace_cluster_id!=\"\"}[$__range])))"
+#define CHOSEN(series) series " and on (job, instance) millrace_cluster_info{millrace_cluster_id=\"$cluster\"}"
 #define RATE(counter) CHOSEN("rate(" counter "[$__rate_interval])")
 
 struct panel {

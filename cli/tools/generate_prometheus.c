@@ -79,7 +79,7 @@ static void ask_member(struct server *server, int8_t role, struct member *member
     reply_deinit(&reply);
 }
 
-/* Reads the settings first, because an older node reports no setup. */
+/* Reads the settings first, because a Kafka broker reports no setup. */
 static struct member find_node(struct session *session, const struct describe_cluster_response *nodes,
                                const struct describe_cluster_response_brokers *node)
 {

@@ -18,26 +18,20 @@ struct alert_override {
 };
 
 static const struct alert_override overrides[PROBLEM_COUNT] = {
-    [PROBLEM_PARTITION_OFFLINE] = {"MillracePartitionsOffline", "10s",
-                                   .also = OF_OLD_SERVERS("kafka_controller_kafkacontroller_offlinepartitionscount > 0 "
-                                                          "and kafka_controller_kafkacontroller_activecontrollercount "
-                                                          "== 1")},
+    [PROBLEM_PARTITION_OFFLINE] = {.name = "MillracePartitionsOffline", .duration = "10s"},
     /* The nodes' own counts serve a Prometheus that does not scrape the controllers. */
     [PROBLEM_UNDER_MIN_ISR] = {"MillraceUnderMinIsr", "10s",
                                .also = "kafka_server_replicamanager_underminisrpartitioncount > 0"},
     [PROBLEM_UNDER_REPLICATED] = {"MillraceUnderReplicated",
                                   .also = "kafka_server_replicamanager_underreplicatedpartitions > 0"},
-    [PROBLEM_LOG_DIRECTORY_OFFLINE] = {"MillraceDirectoryOffline", "10s",
-                                       .also = OF_OLD_SERVERS("kafka_log_logmanager_offlinelogdirectorycount > 0")},
+    [PROBLEM_LOG_DIRECTORY_OFFLINE] = {.name = "MillraceDirectoryOffline", .duration = "10s"},
     /* Records that are lost for good are only a notice, because nothing is left to repair, but somebody must learn of
      * them. */
     [PROBLEM_NO_INTACT_REPLICA] = {"MillraceNoIntactReplica",
                                    .also = "sum without (state) "
                                            "(millrace_damaged_replicas{state=~\"no_source|lost\"}) > 0"},
     [PROBLEM_REPLICA_DAMAGED] = {.name = "MillraceRepairSlow", .duration = "30m", .severity = WARNING},
-    [PROBLEM_REPLICA_REPAIRING] = {"MillraceRepairSlow", "30m", WARNING,
-                                   .also = OF_OLD_SERVERS("sum without (state) (millrace_damaged_replicas"
-                                                          "{state=~\"waiting|copying\"}) > 0")},
+    [PROBLEM_REPLICA_REPAIRING] = {.name = "MillraceRepairSlow", .duration = "30m", .severity = WARNING},
     [PROBLEM_BACKUP_OVERDUE] = {"MillraceStoreBackupOverdue", .unless = "millrace_tier_overdue_partitions > 0",
                                 .also = "millrace_store_backup_overdue > 0"},
     /* It is reported for only a minute. */

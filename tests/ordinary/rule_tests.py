@@ -14,8 +14,8 @@ from suite import HANG_SECONDS, ROOT, Failure, Skip, command, expect
 HOME = pathlib.Path(ROOT, 'build/promtool')
 DOWNLOAD_SECONDS = 300
 ACTIVE = 'kafka_controller_kafkacontroller_activecontrollercount'
-# What prometheus.yml of 0.6.0 gives each target, whatever its cluster.
-OLD_LABELS = {'role': 'node', 'namespace': 'millrace', 'strimzi_io_cluster': 'millrace', 'kafka_cluster': 'millrace'}
+# What a prometheus.yml without --name gives each target, whatever its cluster.
+UNNAMED = {'role': 'node', 'namespace': 'millrace', 'strimzi_io_cluster': 'millrace', 'kafka_cluster': 'millrace'}
 
 
 def find_promtool():
@@ -38,7 +38,7 @@ def selector(name, labels):
 
 
 class Server:
-    """A target that is up during `minutes`, by default always. Without `cluster` it runs 0.6.0."""
+    """A target that is up during `minutes`, by default always. Without `cluster` it does not know its cluster yet."""
 
     def __init__(self, scenario, instance, cluster=None, name=None, job='millrace', labels=None, minutes=None):
         self.scenario, self.labels = scenario, {'job': job, 'instance': instance} | (labels or {})
@@ -95,14 +95,12 @@ class Scenario:
 
 
 def clusters_are_told_apart():
-    """Two clusters without names share a job and all labels. Two that run 0.6.0 differ in their job or in --name."""
+    """Two clusters without names share a job and all labels."""
     scenario = Scenario(last=10)
     for instance, cluster in enumerate(('one', 'two')):
-        Server(scenario, instance, cluster, labels=OLD_LABELS).exports(
+        Server(scenario, instance, cluster, labels=UNNAMED).exports(
             ACTIVE, lambda minute, cluster=cluster: int(cluster == 'one' or minute < 5)).exports(
             'millrace_queue_dead_letters', lambda minute: minute // 5, queue='jobs')
-    for instance, (job, name) in enumerate((('old', 'a'), ('old', 'b'), ('older', 'b'))):
-        Server(scenario, instance, job=job, labels={'kafka_cluster': name}).exports(ACTIVE, 1)
     scenario.add(selector(ACTIVE, {'job': 'kafka', 'instance': 'not-ours'}), [0] * 11)
     scenario.firing(4, ever=True)
     scenario.firing(10, ('ActiveController', 'two'), ('QueueDeadLetters', 'one'), ('QueueDeadLetters', 'two'))
@@ -112,12 +110,12 @@ def clusters_are_told_apart():
 def servers_are_missed_under_any_job():
     scenario = Scenario(last=10)
     Server(scenario, 'dies', 'id', 'prod', job='streams', minutes=range(3))
-    Server(scenario, 'old-dies', job='legacy', minutes=range(3))
-    Server(scenario, 'never-up', job='second', labels=OLD_LABELS, minutes=())
-    Server(scenario, 'never-up', job='second-partitions', labels=OLD_LABELS, minutes=())
+    Server(scenario, 'unjoined-dies', job='new', minutes=range(3))
+    Server(scenario, 'never-up', job='second', labels=UNNAMED, minutes=())
+    Server(scenario, 'never-up', job='second-partitions', labels=UNNAMED, minutes=())
     Server(scenario, 'bare', minutes=())
     Server(scenario, 'not-ours', job='databases', minutes=())
-    scenario.firing(10, ('Down', 'prod'), ('Down', 'legacy'), ('Down', 'second/millrace/millrace'),
+    scenario.firing(10, ('Down', 'prod'), ('Down', 'new'), ('Down', 'second/millrace/millrace'),
                     ('Down', 'millrace'))
     scenario.run()
 
@@ -158,8 +156,8 @@ def a_rolling_upgrade_raises_nothing():
     scenario = Scenario(last=40)
     for number in range(3):
         upgraded, named = 2 + 6 * number, 22 + 6 * number
-        server = Server(scenario, number, labels=OLD_LABELS, minutes=set(range(41)) - {upgraded, named})
-        server.belongs_to('id', value=lambda minute, start=upgraded, end=named: 1 if start < minute < end else None)
+        server = Server(scenario, number, labels=UNNAMED, minutes=set(range(41)) - {upgraded, named})
+        server.belongs_to('id', value=lambda minute, end=named: 1 if minute < end else None)
         server.belongs_to('id', 'prod', lambda minute, start=named: 1 if minute > start else None)
         server.exports(ACTIVE, lambda minute, number=number: int(number == (2 if minute % 20 < 12 else 0)))
     for problem in problem_table():
