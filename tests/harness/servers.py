@@ -55,15 +55,6 @@ class Server:
         """SIGTERM kills a server that has no handler yet. A SIGKILL of `millrace dev kill` looks like any other."""
         return code in (0, -signal.SIGTERM) or (code == -signal.SIGKILL and (not self.process or self.process.killed))
 
-    def is_known_crash(self, code):
-        """The controllers of 0.5.0 and earlier, which the upgrade tests run, can crash while they shut down."""
-        if code not in (-signal.SIGSEGV, -signal.SIGABRT) or not os.access(self.program, os.X_OK):
-            return False
-        if self.process and not self.process.terminated:
-            return False
-        version = subprocess.run([self.program, '--version'], capture_output=True, check=False, timeout=HANG_SECONDS)
-        return re.match(rb'millrace-controller 0\.[0-5]\.', version.stdout) is not None
-
 
 class Watch:
     """Watches during a `with`, whose end kills the servers that still run. Any thread may call its methods."""
@@ -151,9 +142,6 @@ class Watch:
             if server.process and server.process.hung:
                 what = f'did not end within {HANG_SECONDS} s after SIGTERM'
             elif not report and (server.ended_as_asked(code) or (self.allowances and code in ERROR_CODES)):
-                return
-            elif server.is_known_crash(code):
-                print(f'    {server}: the known crash of an earlier release', flush=True)
                 return
             else:
                 what = f'exited with code {code}' if code >= 0 else f'was killed by {signal.Signals(-code).name}'

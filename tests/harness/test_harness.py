@@ -87,23 +87,6 @@ def test_a_node_of_dev_up_that_dies_at_shutdown_fails_and_leaves_its_log(run, tm
     assert 'from=node-1' in next(tmp_path.glob('*/*-node-1.log')).read_text()
 
 
-def test_only_an_old_controller_may_crash_at_shutdown(run):
-    output = run('''
-        def stop(path, version):
-            path.write_text(f"#!/bin/sh\\nulimit -c 0; trap 'kill -SEGV $$' TERM; echo millrace-{version}\\n"
-                            "while [ $# = 0 ]; do sleep 0.01; done")
-            path.chmod(0o755)
-            with ServerProcess([path], stdout=subprocess.PIPE) as process:
-                process.stdout.readline()
-                process.stop()
-
-        def test_part(steps, tmp_path):
-            for version in ('controller 0.5.0', 'controller 0.6.0', 'controller 0.10.0', 'node 0.5.0'):
-                steps.test(version, stop, tmp_path / version, version)
-        ''', passed=1, failed=3)
-    assert steps_with('ok', output) == ['controller 0.5.0']
-
-
 def test_neither_a_thread_nor_a_remaining_server_hides_a_failure(run):
     output = run('''
         from concurrent.futures import ThreadPoolExecutor
