@@ -748,8 +748,8 @@ const struct command command_table[] = {
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"
      "lines, byte-order marks and Windows line endings are dropped; a binary file is sent as one record.\n"
-     "A file is binary if its first 64 KiB have a control character other than tab, CR, LF, FF and ESC. For\n"
-     "other binary data, and for any in a pipe, use --whole or -D. Text in UTF-16 is refused.\n"
+     "A file is binary if it has control characters, unless it is whole lines of UTF-8 text. For other binary\n"
+     "data, and for any in a pipe, use --whole or -D. Text in UTF-16 is refused.\n"
      "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
      "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"
@@ -883,7 +883,7 @@ const struct command command_table[] = {
     {"profile rm", "PROFILE", 1, 1, "Remove a named profile", NULL, profile_rm_options, NULL, profile_rm_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
-     "no longer join the cluster. The exit code is 1 if a server of an earlier release holds a level back.",
+     "no longer join the cluster. The exit code is 1 if such a server holds a level back.",
      upgrade_options, upgrade_examples, upgrade_command},
     {"store backup", "", 0, 0, "Back up the metadata, group offsets and topics to the store now, and wait for it",
      "The exit code is 1 if the backup makes no progress for --timeout.", NULL, NULL, store_backup_command},

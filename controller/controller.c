@@ -14,7 +14,6 @@
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/token_keys.h"
-#include "common/metadata/removals.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/login_session.h"
 #include "common/rpc/server/quota/quota_ledger.h"
@@ -283,26 +282,6 @@ static void make_server(struct controller *controller)
     }
 }
 
-/* Snapshots of releases 1 and 2 do not carry removals, and a node that was down during one needs it as proof. The log
- * files are trimmed whole and late, so they mostly still have the records that the snapshot covers. */
-static void recover_removals(struct machine *machine)
-{
-    const struct quorum_glimpse log = quorum_look(machine->quorum);
-
-    if (image_has_removals(machine->image)) {
-        return;
-    }
-    for (uint64_t index = log.base_index + 1; index <= log.applied_index; index++) {
-        struct bytes entry;
-        uint64_t term;
-        bool durable;
-
-        if (quorum_look_at(machine->quorum, index, &term, &entry, &durable)) {
-            image_recover_removals(&machine->image, entry);
-        }
-    }
-}
-
 static void close_now(void *context);
 static void all_closed(void *context);
 
@@ -348,7 +327,7 @@ enum status controller_create(struct env *env, const struct controller_options *
         memory_free(controller);
         return status;
     }
-    recover_removals(controller->machine);
+    machine_recover_removals(controller->machine);
     controller->machine->balancer = balancer_create(controller->machine);
     controller->machine->space = balancer_space(controller->machine->balancer);
     controller->machine->keeper = store_keeper_create(controller->machine, options->store, identity.cluster_id);

@@ -29,7 +29,7 @@ build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libgnutls28
 build="$build libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
 # mold links the tests.
 basics="libcmocka-dev ca-certificates python3-venv mold"
-# patch: the bugs of tests/sim/planted. zstd and openssl: the data of earlier releases.
+# patch: the bugs of tests/sim/planted. zstd and openssl: the data in tests/released.
 check="$basics kcat default-jdk-headless maven git iproute2 patch zstd openssl"
 # e2fsprogs, xfsprogs and mount: the file systems that tests/hostile fills up or cuts the power of.
 extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount"

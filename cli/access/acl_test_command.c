@@ -89,7 +89,7 @@ static void take_setting(struct acl_test *test, const struct describe_configs_re
     }
 }
 
-/* The cluster's settings take the place of those in the node's file. Kafka and earlier releases have none. */
+/* The cluster's settings take the place of those in the node's file. Kafka has none. */
 static void read_cluster_settings(struct acl_test *test, struct server *node)
 {
     struct describe_cluster_request request;

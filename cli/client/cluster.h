@@ -73,7 +73,7 @@ struct partition_totals {
 };
 void partition_totals_add(struct partition_totals *totals, const struct metadata_response_topics *topic);
 /* The counts for the verdict, from `node`'s response about all topics. Asks the node again if a replica is out of sync.
- * One of release 0.6.0 cannot say more, so replicas that are being added then count as out of sync. */
+ * A Kafka broker cannot say more, so replicas that are being added then count as out of sync. */
 struct partition_counts cluster_partition_counts(struct server *node, const struct metadata_response *topics);
 
 /* How many partitions of `topics`, which may be NULL, a node leads and holds. */

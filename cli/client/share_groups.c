@@ -4,13 +4,9 @@
 #include "cli/client/cli.h"
 #include "common/base/memory.h"
 #include "common/client/reset.h"
-#include "common/metadata/seek_guard.h"
 #include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "wire/alter_share_group_offsets.h"
-#include "wire/api_versions.h"
-
-#define EARLIER_NODES_HINT "list the servers of earlier releases: millrace upgrade --dry-run"
 
 static int16_t describe_error(const void *response)
 {
@@ -40,11 +36,10 @@ bool share_group_describe(struct session *session, struct string name, const cha
     return true;
 }
 
-/* The refusal of seek_guard.h is left to share_seeks_apply, which prints its message. */
 static int16_t alter_error(const void *response)
 {
     const struct alter_share_group_offsets_response *body = response;
-    int16_t code = body->error_code == SEEK_GUARD_ERROR ? (int16_t)ERROR_NONE : body->error_code;
+    int16_t code = body->error_code;
 
     for (int32_t i = 0; i < body->responses_count; i++) {
         for (int32_t k = 0; k < body->responses[i].partitions_count && code == ERROR_NONE; k++) {
@@ -69,42 +64,12 @@ bool share_seeks_apply(struct session *session, const struct share_seeks *seeks,
         rows.partitions[i].start_offset = seeks->offsets[i];
         rows.partitions[i].former_offset = seeks->positions != NULL ? reset_former_offset(&seeks->positions[i]) : 0;
     }
-    bool done = group_call(session, seeks->group, what, API_ALTER_SHARE_GROUP_OFFSETS, VERSION_ANY, &request,
-                           alter_error, &reply);
-    const struct alter_share_group_offsets_response *body = reply_body(&reply);
+    const bool done = group_call(session, seeks->group, what, API_ALTER_SHARE_GROUP_OFFSETS, VERSION_ANY, &request,
+                                 alter_error, &reply);
 
-    if (done && body->error_code != ERROR_NONE) {
-        cli_error("cannot %s: %.*s", what, STRING_ARGS(body->error_message));
-        cli_hint(EARLIER_NODES_HINT);
-        done = false;
-    }
     reply_deinit(&reply);
     memory_free(rows.partitions);
     return done;
-}
-
-bool share_nodes_keep_scheduled(const struct routes *routes, uint32_t timeout_ms, const char *what)
-{
-    for (size_t i = 0; i < routes->node_count; i++) {
-        struct server *server = routes->nodes[i].server;
-
-        if (!server_wait(server, timeout_ms)) {
-            cli_error("cannot %s: node %d does not respond, so it is unknown whether it would keep scheduled records",
-                      what, routes->nodes[i].id);
-            cli_hint("check the cluster: millrace status");
-            return false;
-        }
-        const struct api_versions_response *body = rpc_client_features(server->peer->channel.client);
-
-        for (int32_t k = 0; k < body->supported_features_count; k++) {
-            if (seek_guard_release_drops(body->supported_features[k].name, body->supported_features[k].max_version)) {
-                cli_error("cannot %s: " SEEK_GUARD_MESSAGE, what, routes->nodes[i].id);
-                cli_hint(EARLIER_NODES_HINT);
-                return false;
-            }
-        }
-    }
-    return true;
 }
 
 /* Asks one node about the partitions that it leads and that have no answer yet. False if it does not respond. */

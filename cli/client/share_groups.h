@@ -27,11 +27,6 @@ struct share_seeks {
  * error line "cannot WHAT: ...". */
 bool share_seeks_apply(struct session *session, const struct share_seeks *seeks, const char *what);
 
-/* For a seek that needs to keep scheduled records: whether all nodes of `routes` would keep them, as in
- * common/metadata/seek_guard.h. False after an error line "cannot WHAT: ...". A fenced node is not among them; the
- * group coordinator, which is, knows its release. */
-bool share_nodes_keep_scheduled(const struct routes *routes, uint32_t timeout_ms, const char *what);
-
 /* What a partition's leader knows of a share group. */
 struct share_inspection {
     bool wanted;

@@ -14,10 +14,10 @@ const struct describe_quorum_response_topics_partitions *quorum_of(const struct 
 /* Whether the active controller has heard from voter `id` in the last seconds. */
 bool quorum_hears(const struct describe_quorum_response_topics_partitions *quorum, int32_t id);
 /* The problems of a voter, if the request has set `include_problems`. NULL: the voter has not responded to the active
- * controller, or a server on the way is of release 0.6.0. */
+ * controller. */
 const struct describe_quorum_response_reports *quorum_report_of(const struct describe_quorum_response *response,
                                                                 int32_t id);
-/* Adds a voter's problems to `list`, and its release to `releases`, which must have the nodes' already. */
+/* Adds a voter's problems to `list`, and its release to `releases`. */
 void quorum_report_list(const struct describe_quorum_response_reports *report, struct problem_list *list,
                         struct releases_seen *releases);
 

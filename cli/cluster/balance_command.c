@@ -35,8 +35,7 @@ static const struct describe_quorum_response_balancer *ask(struct server *server
         return NULL;
     }
     if (body->balancer_count < 1) {
-        cli_error("cannot %s: the cluster has none, or its active controller or %s runs an earlier release", what,
-                  server->name);
+        cli_error("cannot %s: %s is not a Millrace server, or the cluster has none", what, server->name);
         cli_hint("reassign partitions by hand: millrace move plan");
         return NULL;
     }

@@ -71,7 +71,7 @@ static bool list_node(void *context, struct server *node, int32_t node_id, const
     bool right = server_check(node, WHAT, response->error_code, response->error_message);
 
     if (right && response->open_connections < 0) {
-        cli_error("cannot " WHAT ": %s is not a Millrace node, or runs an earlier release", node->name);
+        cli_error("cannot " WHAT ": %s is not a Millrace node", node->name);
         right = false;
     }
     for (int32_t i = 0; right && i < response->connections_count; i++) {

@@ -1,5 +1,5 @@
 /* millrace quorum restart-check: whether a controller may stop now. It needs only DescribeQuorum, so it also works
- * while an earlier release is being upgraded. */
+ * while the previous release is being upgraded. */
 #include "cli/client/cluster.h"
 #include "cli/client/voters.h"
 #include "cli/cluster/cluster_commands.h"

@@ -1,5 +1,5 @@
 /* millrace node restart-check: whether a node may stop now (common/metadata/restart_rule.h). It needs Kafka's requests
- * only, so it also works while an earlier release is being upgraded. Whatever cannot be found out counts as unsafe,
+ * only, so it also works while the previous release is being upgraded. What cannot be found out counts as unsafe,
  * except the state of the node's certificate files. */
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"

@@ -118,7 +118,7 @@ static bool name_earlier_releases(const struct features *features)
             }
         }
         if (held.size > 0) {
-            cli_note("%s runs an earlier release: it supports %.*s", server->name.data, (int)held.size,
+            cli_note("%s runs the previous release: it supports %.*s", server->name.data, (int)held.size,
                      (const char *)held.data);
             any = true;
         }
@@ -413,7 +413,7 @@ int upgrade_command(struct cli *cli)
 
         code = raise_levels(cli, server, &features, held_back);
         if (held_back && code == EXIT_DONE && !arguments_has(&cli->arguments, "dry-run")) {
-            cli_error("the upgrade is incomplete: servers of an earlier release hold levels back");
+            cli_error("the upgrade is incomplete: servers of the previous release hold levels back");
             code = EXIT_FAILED;
         }
     }

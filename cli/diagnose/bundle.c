@@ -156,7 +156,7 @@ static void add_server(struct bundle *bundle, const struct member *member)
         note_missing(bundle, "settings and log", member->name,
                      body == NULL                     ? status_text(reply.call.status)
                      : body->error_code != ERROR_NONE ? kafka_error_name(body->error_code)
-                                                      : "it is not Millrace, or runs an earlier release");
+                                                      : "it is not Millrace");
     } else {
         struct json_writer *json = begin_part(bundle, "server");
 

@@ -14,7 +14,7 @@
 
 enum topic_key {
     KEY_MIN_ISR, KEY_DURABILITY, KEY_UNCLEAN, KEY_BACKUP, KEY_TIERED, KEY_DISABLED, KEY_LAG_MS, KEY_LAG_BYTES,
-    KEY_BACKUP_RETENTION, /* 0.6.0 lacks the keys from here on */
+    KEY_BACKUP_RETENTION,
     KEY_COUNT
 };
 
@@ -68,7 +68,7 @@ static void read_topic_configs(const struct describe_configs_response_results *r
 
     for (size_t key = 0; key < KEY_COUNT; key++) {
         values[key] = configs_value(result, topic_keys[key]);
-        if (values[key].data == NULL && key < KEY_BACKUP_RETENTION) {
+        if (values[key].data == NULL) {
             return;
         }
     }
@@ -77,7 +77,7 @@ static void read_topic_configs(const struct describe_configs_response_results *r
     topic->fsync = string_is(values[KEY_DURABILITY], "fsync");
     topic->unclean_election = string_is(values[KEY_UNCLEAN], "true");
     topic->copied = string_is(values[KEY_BACKUP], "true");
-    topic->brief_backups = !string_is(values[KEY_TIERED], "true") && values[KEY_BACKUP_RETENTION].data != NULL &&
+    topic->brief_backups = !string_is(values[KEY_TIERED], "true") &&
                            config_read_number(values[KEY_BACKUP_RETENTION], INT64_MAX, &retention_ms) &&
                            retention_ms < BACKUP_RETENTION_MIN_MS;
     topic->uploaded = string_is(values[KEY_TIERED], "true") && string_is(values[KEY_DISABLED], "false") &&

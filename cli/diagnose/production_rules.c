@@ -66,7 +66,7 @@ static const struct rule {
 } rules[RULE_COUNT] = {
     [SERVER_SILENT] = {NULL, "no response, so the setup is unknown", "correct the errors above"},
     [SERVER_UNDESCRIBED] = {NULL, "the setup is not reported",
-                            "use a user with Describe and DescribeConfigs on the cluster; upgrade an older server"},
+                            "use a user with Describe and DescribeConfigs on the cluster"},
     [ROLE_UNLISTED] = {NULL, "not all could be listed",
                        "give --bootstrap a listener that all nodes have, and --controllers, on a machine that reaches "
                        "both"},

@@ -16,7 +16,7 @@ static const struct reviewed_version *report_subject(const struct reviewed_versi
     if (worst->is_record) {
         findings_add(findings, SEVERITY_WARNING, "schema_positions",
                      "its producers, and those of schemas that import it, get new ids when they restart, which moves "
-                     "keys; first read CHANGELOG.md on 0.7.0",
+                     "keys; first read CHANGELOG.md on earlier releases",
                      "in version %d of the subject %.*s, the message %.*s follows a map, so clients may read records "
                      "of that type as another message",
                      worst->version, STRING_ARGS(worst->subject), STRING_ARGS(worst->ambiguous_message));

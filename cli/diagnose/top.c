@@ -207,7 +207,7 @@ static bool ask_node(const struct cli *cli, const struct member *node, size_t co
         return false;
     }
     if (!body->hot_partitions_known) {
-        cli_error("cannot " WHAT ": %s is not a Millrace node, or runs an earlier release", node->server->name);
+        cli_error("cannot " WHAT ": %s is not a Millrace node", node->server->name);
     }
     for (int32_t i = 0; i < body->hot_partitions_count; i++) {
         const struct describe_cluster_response_hot_partitions *partition = &body->hot_partitions[i];

@@ -9,7 +9,6 @@
 #include "cli/text/zone.h"
 #include "common/base/memory.h"
 #include "common/client/reset.h"
-#include "common/metadata/seek_guard.h"
 #include "common/wire/error.h"
 #include "wire/offset_commit.h"
 
@@ -161,12 +160,10 @@ static bool seek_drops_scheduled(const struct seek *seek)
     return seek->to.kind == RESET_TO_LATEST;
 }
 
-/* Only the leaders know which of a share group's records are unfinished. False after an error line, if the seek must
- * wait for the end of an upgrade. */
-static bool seek_count_unfinished(struct seek *seek, const struct seek_topic *topic)
+/* Only the leaders know which of a share group's records are unfinished. */
+static void seek_count_unfinished(struct seek *seek, const struct seek_topic *topic)
 {
     struct share_inspection *rows = memory_alloc_zero((size_t)topic->routes.partition_count, sizeof(*rows));
-    bool needs_keeping = false;
 
     for (size_t i = topic->first; i < topic->first + topic->count; i++) {
         rows[seek->partitions[i]] = (struct share_inspection){
@@ -177,14 +174,9 @@ static bool seek_count_unfinished(struct seek *seek, const struct seek_topic *to
     }
     share_inspect(string_of(seek->group), &topic->routes, rows);
     for (size_t i = topic->first; i < topic->first + topic->count; i++) {
-        const struct share_inspection *row = &rows[seek->partitions[i]];
-
-        seek->dropped[i] = row->dropped;
-        needs_keeping |= seek->positions[i].facts.committed >= 0 &&
-                         seek_guard_needs_keeping(row->seek, row->leader != NULL ? &row->counts : NULL, row->dropped);
+        seek->dropped[i] = rows[seek->partitions[i]].dropped;
     }
     memory_free(rows);
-    return !needs_keeping || share_nodes_keep_scheduled(&topic->routes, seek->cli->timeout_ms, "reset the offsets");
 }
 
 /* What the seek drops in all partitions, as the object of a sentence. */
@@ -468,9 +460,7 @@ static int seek_run(struct seek *seek)
     }
     seek_warn_of_clamps(seek);
     for (size_t i = 0; seek->share && i < seek->topic_count; i++) {
-        if (!seek_count_unfinished(seek, &seek->topics[i])) {
-            return EXIT_FAILED;
-        }
+        seek_count_unfinished(seek, &seek->topics[i]);
     }
     seek_describe_loss(seek, loss);
     /* The table is a preview. JSON is a result, so it follows the commit. */

@@ -161,29 +161,6 @@ static bool alter_group(struct creation *creation, bool validate_only)
            (node != NULL && configs_alter(node, "configure the queue", &resource, validate_only));
 }
 
-/* Servers of an earlier release refuse this config, and the queue is then created without it. Any other failure of the
- * probe is left to the requests that follow. */
-static void add_pacing(struct creation *creation, struct server *node)
-{
-    add_config(creation, "share.delivery.pacing.enable", STRING("true"));
-    struct incremental_alter_configs_request_resources resource = {
-        .resource_type = RESOURCE_GROUP,
-        .resource_name = creation->name,
-        .configs = &creation->configs[creation->config_count - 1],
-        .configs_count = 1};
-    const struct incremental_alter_configs_request request = {
-        .resources = &resource, .resources_count = 1, .validate_only = true};
-    struct reply reply;
-    const struct incremental_alter_configs_response *body =
-        server_query(node, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
-
-    if (body != NULL && body->responses_count == 1 && body->responses[0].error_code == ERROR_INVALID_CONFIG) {
-        creation->config_count--;
-        cli_note("the cluster does not support share.delivery.pacing.enable: set it on the group after an upgrade");
-    }
-    reply_deinit(&reply);
-}
-
 /* A topic that exists gets the config that the queue needs, the first of `topic`, and keeps its others. */
 static bool adopt_topic(struct server *server, const struct create_topics_request_topics *topic, bool validate_only)
 {
@@ -480,7 +457,7 @@ static bool create(struct creation *creation)
         !groups_each(creation->cli, match_group, creation)) {
         return false;
     }
-    add_pacing(creation, node);
+    add_config(creation, "share.delivery.pacing.enable", STRING("true"));
     if (!plan(creation) || (has_work(creation) && (!validate_topics(creation) || !alter_group(creation, true)))) {
         return false;
     }

@@ -18,7 +18,7 @@
 #define ENDPOINT_NODES 1
 #define ERASURE_POLL_MS 200
 
-/* NULL after an error line. A server of an earlier release has no tiered topics, and responds with the count -1. */
+/* NULL after an error line. A Kafka broker responds with the count -1. */
 static const struct describe_cluster_response *ask_deleted(struct server *server, struct reply *reply)
 {
     struct describe_cluster_request request;

@@ -131,8 +131,6 @@ static void explain_not_restored(struct string topic, const struct tier_change_r
         cli_hint("this needs Read on the topic, and Create on the new name");
     } else if (result->error_code == ERROR_INVALID_REPLICATION_FACTOR) {
         cli_hint("ask for fewer replicas with --replicas, or add nodes: millrace node ls");
-    } else if (result->error_code == ERROR_INVALID_REQUEST && result->name.size == 0) {
-        cli_hint("servers of 0.6.0 or earlier cannot restore a topic: upgrade them, and then run millrace upgrade");
     } else if (result->error_code == ERROR_POLICY_VIOLATION) {
         cli_hint("the copies, if there are any, are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
     }

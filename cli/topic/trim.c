@@ -26,7 +26,7 @@ struct trim {
     bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
     int64_t copied_ms;      /* the latest time of a whole copy with deleted records; 0: there is none */
-    int64_t kept_ms;        /* all those copies stay until then; 0: a node of 0.7.0 has not said */
+    int64_t kept_ms;        /* all those copies stay until then; 0: unknown */
     int32_t gaps;           /* partitions whose deleted records the store may lack, ... */
     struct buffer gap_text; /* ... and why, for the first one */
 };

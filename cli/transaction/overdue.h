@@ -1,5 +1,5 @@
 /* The transactions that partition leaders report as overdue: open for longer than any timeout allows. One is hanging
- * (KIP-664) unless its coordinator is still working on it. Nodes of 0.6 report none. */
+ * (KIP-664) unless its coordinator is still working on it. */
 #ifndef CLI_TRANSACTION_OVERDUE_H
 #define CLI_TRANSACTION_OVERDUE_H
 

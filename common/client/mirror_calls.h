@@ -61,7 +61,7 @@ struct mirror_status_call {
     void (*done)(void *context); /* never called inside mirror_status_start; may deinit and free the call */
     void *context;
     /* The results, until mirror_status_deinit. */
-    int16_t error; /* of the first step, after which the view is empty; UNSUPPORTED_VERSION: an earlier release */
+    int16_t error; /* of the first step, after which the view is empty */
     struct mirror_view view;
     struct mirror_node_report *nodes;
     size_t node_count;

@@ -15,7 +15,7 @@
 
 #define DEAD_LETTER_TOPIC_KEY "errors.deadletterqueue.topic.name"
 #define RESOLVED_LETTERS_KEY "errors.deadletterqueue.resolved"
-/* A longer list is folded. Below CONFIG_ITEMS_MAX, so that concurrent requests fit where it cannot be. */
+/* A longer list is folded. It is below CONFIG_ITEMS_MAX. */
 #define RESOLVED_UNFOLDED_MAX 240
 
 /* Zeroed, it names no letter. */

@@ -10,7 +10,7 @@ const struct config_schema *controller_config_schema(void);
 
 /* A key of the controllers that may be set at run time, as a default of all brokers; NULL: `key` is not one. */
 const struct config_definition *controller_config_dynamic(struct string key);
-/* Whether that key is a rule which all servers must apply alike. It needs FEATURE_ACCESS, and no file may set it. */
+/* Whether that key is a rule which all servers must apply alike. No file may set it. */
 bool controller_config_is_access_rule(struct string key);
 
 /* metadata.log.dir, else the first of log.dirs, else log.dir. */

@@ -28,7 +28,7 @@ struct acl_settings members_acl_settings(const struct config *config)
 
 enum status members_check(const struct config *config, struct config_problem *problem)
 {
-    /* Earlier releases, which have no authorizer, ignore such entries of super.users. */
+    /* Without an authorizer, such entries of super.users have no effect. */
     const char *const keys[] = {"cluster.members", members_acl_settings(config).enabled ? "super.users" : NULL, NULL};
 
     for (const char *const *key = keys; *key != NULL; key++) {

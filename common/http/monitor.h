@@ -51,8 +51,8 @@ void health_add(struct health *health, const char *name, bool ok, const char *re
 /* Writes the metric that says whether a page lacks the current snapshot of one of `handoffs`. */
 void monitor_write_staleness(const struct handoffs *handoffs, struct exposition *out);
 
-/* Writes the metric by which rules and dashboards tell clusters apart. Every /metrics page needs it, because a server
- * without it counts as one of 0.6.0. `id` is empty while the server does not know its cluster. */
+/* Writes the metric by which rules and dashboards tell clusters apart. Every /metrics page needs it.
+ * `id` is empty while the server does not know its cluster. */
 void monitor_write_cluster(const struct config *config, const char *id, struct exposition *out);
 
 /* `health` is called on the listener's thread and the others on a second one, so that no scrape delays a probe. */

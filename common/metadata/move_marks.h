@@ -3,8 +3,8 @@
  *
  * A mark is a ConfigRecord of type BROKER, which every release can replay, on a resource that no request can name. Its
  * key is "TOPIC_ID/PARTITION", and its value is the reason of the move. If healing replaces the preferred leader, that
- * node's id follows, as in "heal 5"; releases before 0.8.0 take any unknown value for "heal". The balancer removes the
- * mark soon after the reassignment has ended; until then it has no effect.
+ * node's id follows, as in "heal 5". The balancer removes the mark soon after the reassignment has ended; until then it
+ * has no effect.
  *
  * A rack mark is stored in the same way, on another resource. It marks a partition that the balancer has healed into
  * fewer racks than it had, and its value is the earlier number. It is removed when the partition has that many again,

@@ -2,8 +2,8 @@
  * proof that a node needs before it deletes files (docs/decisions/0014-delete-on-proof.md).
  *
  * Replay derives them from RemoveTopicRecords and from changes of a partition's replicas, so the log has no records of
- * their own. Snapshots carry them in a tagged field of NoOpRecords, which earlier releases skip. An image can therefore
- * lack a removal that did happen: it came from such a release's snapshot, or the removal was evicted by newer ones.
+ * their own. Snapshots carry them in a tagged field of NoOpRecords. An image can lack a removal that did happen:
+ * it came from a snapshot of an earlier release, or the removal was evicted by newer ones.
  * For the same reason image_hash does not cover them. */
 #ifndef METADATA_REMOVALS_H
 #define METADATA_REMOVALS_H

@@ -94,21 +94,6 @@ static void add_reported_losses(struct difference_collector *collector, const st
     }
 }
 
-/* A node of an earlier release reports no losses, but its check lists the source's topics. */
-static void add_unmirrored_topics(struct difference_collector *collector, const struct mirror_view *view)
-{
-    for (int32_t i = 0; i < collector->check->topics_count; i++) {
-        const struct string name = collector->check->topics[i].name;
-        const struct mirror_finding loss = {.name = STRING(MIRROR_TOPIC_LEFT_BEHIND),
-                                            .subject = name,
-                                            .topic = name,
-                                            .message = STRING("the topic has no mirror"),
-                                            .loss = mirror_link_selects_topic(collector->link, name) != NULL};
-
-        add_reported_losses(collector, view, &loss, 1);
-    }
-}
-
 /* A check changes nothing, but only a refused copy shows that a queue was used here. The agent knows those. */
 static void add_stale_queues(struct difference_collector *collector, const struct mirror_view *view,
                              const struct mirror_link_status *agent)
@@ -221,11 +206,8 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
     buffer_init(&collector.items);
     if (check != NULL) {
         add_reported_losses(&collector, view, check->findings, check->findings_count);
-        collector.partial |= check->compared == MIRROR_COMPARISON_STALE;
-        if (check->compared == MIRROR_COMPARISON_UNKNOWN && link != NULL) {
-            add_unmirrored_topics(&collector, view);
-            add_reported_losses(&collector, view, link->agent.findings, link->agent.findings_count);
-        } else if (link != NULL) {
+        collector.partial |= check->compared != MIRROR_COMPARISON_CURRENT;
+        if (link != NULL) {
             add_stale_queues(&collector, view, &link->agent);
         }
     } else {
@@ -239,7 +221,7 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
             add_topic_losses(&collector, &view->topics[i]);
         }
     }
-    if (list.age_ms >= 0 && (check == NULL || check->compared != MIRROR_COMPARISON_UNKNOWN)) {
+    if (list.age_ms >= 0) {
         list.state = collector.partial ? MIRROR_COMPARISON_STALE : MIRROR_COMPARISON_CURRENT;
     }
     order_differences(&collector, &list);

@@ -25,7 +25,7 @@ struct mirror_difference {
 
 /* The values are sent. */
 enum mirror_comparison {
-    MIRROR_COMPARISON_UNKNOWN, /* the agent has reported none, or the checking node runs an earlier release */
+    MIRROR_COMPARISON_UNKNOWN, /* the agent has reported none */
     MIRROR_COMPARISON_STALE,   /* the last has failed in part or in whole, is overdue, or precedes a change */
     MIRROR_COMPARISON_CURRENT
 };
@@ -44,7 +44,7 @@ struct mirror_differences mirror_differences_of(const struct mirror_view *view, 
                                                 const struct mirror_task_result *check, struct arena *arena);
 /* Drops the differences of topics that no pattern matches. Without patterns, all stay. */
 void mirror_differences_narrow(struct mirror_differences *list, const struct mirror_pattern *patterns, int32_t count);
-/* Whether a check or a promotion may succeed, by a list from a check. With a node of an earlier release, it may. */
+/* Whether a check or a promotion may succeed, by a list from a check. */
 bool mirror_differences_pass(const struct mirror_differences *list);
 /* A clause that says why the list may be incomplete; NULL: it is current. */
 const char *mirror_differences_doubt(const struct mirror_differences *list);

@@ -98,11 +98,11 @@ enum mirror_operation {
     MIRROR_ACCEPT, /* An operator's, on a link: stores `accepted`, each in place of an earlier one of its name. */
     /* The agent's, with the rights of the link's owner: sets `configs` of group_id, or removes those whose value is
      * empty. `topic`, topic_id and generation name a mirror that the group reads, so that a delayed request has no
-     * effect after the cut-over. Controllers of release 0.6.0 refuse it with INVALID_REQUEST. */
+     * effect after the cut-over. */
     MIRROR_CONFIGURE_GROUP,
     /* The agent's, on a mirror whose source topic has gone, when the source has a topic of that name again: topic_id,
      * generation. With source_id, the mirror goes on with that topic. Without, the topic is a new one, and the stop
-     * becomes MIRROR_STOP_RECREATED. Controllers of release 0.7.0 refuse it with INVALID_REQUEST. */
+     * becomes MIRROR_STOP_RECREATED. */
     MIRROR_FOLLOW,
     /* The agent's, on a link: stores source_history_id. Another id is replaced only while the link has no mirror.
      * It needs image_has_safe_defaults. */

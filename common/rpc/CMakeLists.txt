@@ -1,7 +1,7 @@
 # The Kafka protocol on connections. Its folders use each other downwards only: this one < server < client.
 millrace_library(rpc
     SOURCES client/channel.c client/client.c client/client_authenticator.c client/forward.c deferred_free.c problems.c
-        directory_problems.c offline_partitions.c problem_table.c cluster_rules.c verdict.c
+        directory_problems.c offline_partitions.c problem_table.c cluster_rules.c release_floor.c verdict.c
         server/apis/acl_apis.c server/apis/api_versions.c server/apis/client_quotas.c server/apis/log_level.c
         server/apis/self_report.c server/apis/shared_apis.c server/apis/store_check.c server/apis/token_requests.c
         server/apis/listener_problems.c

@@ -193,11 +193,6 @@ void releases_seen_add(struct releases_seen *seen, struct arena *arena, struct s
                                  .server = arena_copy_string(arena, server)};
 }
 
-bool releases_seen_are_all(const struct releases_seen *seen, struct string version)
-{
-    return seen->first != NULL && seen->first->next == NULL && string_equal(seen->first->version, version);
-}
-
 void problems_add_releases(struct problems *problems, const struct releases_seen *seen)
 {
     struct buffer text = {0};

@@ -66,8 +66,6 @@ struct releases_seen {
 
 /* Counts a server, which is named as in "node 1". Both texts are copied into `arena`. */
 void releases_seen_add(struct releases_seen *seen, struct arena *arena, struct string version, struct string server);
-/* False if there is none. */
-bool releases_seen_are_all(const struct releases_seen *seen, struct string version);
 void problems_add_releases(struct problems *problems, const struct releases_seen *seen);
 
 /* A voter as the active controller sees it. A negative age means never. */

@@ -13,8 +13,8 @@ void problems_add_directory(struct problems *problems, struct problem_subject di
 void problems_add_offline_directory(struct problems *problems, int32_t node, struct string path);
 /* Adds those that the metadata records. Every server reports them, because the directory's node may not respond. */
 void problems_add_directories(struct problems *problems, const struct image *image);
-/* Adds what DescribeLogDirs shows: a directory that is full or offline. A node of release 0.6.0 reports neither itself;
- * a later one reports them with the same message. */
+/* Adds what DescribeLogDirs shows: a directory that is full or offline. This serves a Kafka broker; our
+ * nodes report them too, with the same message. */
 void problems_add_described_directory(struct problems *problems, int32_t node,
                                       const struct describe_log_dirs_response_results *directory);
 

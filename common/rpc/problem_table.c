@@ -116,6 +116,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "Controllers have different histories of the metadata.",
         "stop the controllers, find the history to keep, and restore the quorum from it",
         "controllers.md#restoring-the-quorum"},
+    [PROBLEM_SERVER_TOO_OLD] = {
+        "server_too_old", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
+        "A server is refused, because its release is older than the previous one.",
+        "upgrade release by release, or stop all servers and start them on this release",
+        "upgrades.md#from-an-older-release"},
     [PROBLEM_METADATA_LOST] = {
         "metadata_lost", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
         "A node has metadata that the controllers lack, and does not follow them.",

@@ -25,7 +25,7 @@ static struct listed_problem *find_or_list(struct problem_list *list, const stru
     }
     struct problem_subject *subject = &(*at)->subject;
 
-    /* A server of an earlier release sends the same problem without its subject. */
+    /* Not every reporter knows the subject. */
     if (subject->server_id < 0 && problem->subject.server_id >= 0) {
         subject->server_id = problem->subject.server_id;
         subject->path = arena_copy_string(list->arena, problem->subject.path);

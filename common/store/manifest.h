@@ -50,7 +50,7 @@ struct manifest {
     struct open_transaction *open; /* at the remote end */
     uint32_t open_count;
     /* The producers' last batches as the uploading leader knew them, in the format of a producer snapshot. Some may
-     * lie above the remote end. It must be empty without FEATURE_STORE. */
+     * lie above the remote end. */
     struct buffer producers;
 };
 

@@ -194,7 +194,7 @@ enum status manifest_decode(struct bytes input, const char *name, struct manifes
     if (!reader_done(&reader)) {
         manifest_set_producers(manifest, read_bytes(&reader, false));
         if (manifest->producers.size == 0) {
-            reader_fail(&reader); /* no producers have one encoding, which release 0.4.0 reads */
+            reader_fail(&reader); /* a manifest without producers has one encoding only */
         }
     }
     if (!named || !reader_done(&reader) || !manifest_is_valid(manifest)) {

@@ -5,7 +5,6 @@
 #ifndef TIER_BACKUP_STATE_H
 #define TIER_BACKUP_STATE_H
 
-#include "common/metadata/features.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_partition.h"
 
@@ -21,18 +20,6 @@ struct tier_backup_state {
 };
 
 struct tier_backup_state tier_backup_state_of(const struct image *image);
-
-/* Whether every server keeps and follows that state. */
-static inline bool tier_has_backup_state(const struct image *image)
-{
-    return image_feature(image, STRING(FEATURE_STORE)) >= STORE_VERSION_WITH_BACKUP_STATE;
-}
-
-/* Whether every server follows the requests below, and what common/tier/earlier_copies.h describes. */
-static inline bool tier_has_earlier_copies(const struct image *image)
-{
-    return image_feature(image, STRING(FEATURE_STORE)) >= STORE_VERSION_WITH_EARLIER_COPIES;
-}
 
 /* How long a deletion of topics or records waits for their backup, unless its sender has chosen otherwise. A node
  * repeats a forwarded request for longer than this. */

@@ -723,15 +723,3 @@ void tier_topic_forget(struct record_list *records, const struct image *image, s
 {
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_USED, STRING_NULL);
 }
-
-void tier_forget_all(struct record_list *records, const struct image *image)
-{
-    for (size_t i = 0; i < image_config_resource_count(image, CONFIG_TIER_TOPIC); i++) {
-        tier_backup_request_store(records, image, tier_used_at(image, i), (struct backup_request){0});
-        tier_topic_forget(records, image, tier_used_at(image, i));
-    }
-    tier_store_id_store(records, image, UUID_ZERO);
-    tier_owner_addresses_store(records, image, STRING_NULL);
-    put(records, image, cluster_resource(), KEY_OWNERSHIP, STRING_NULL);
-    put(records, image, cluster_resource(), KEY_BACKUP, STRING_NULL);
-}

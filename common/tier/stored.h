@@ -1,6 +1,6 @@
 /* Writes the metadata of tiered storage as ConfigRecords, for the controller. tier.h reads it, and
  * docs/on-disk-format.md lists the resources and keys. All functions add only the records that differ from `image`, and
- * copy their strings into the list's arena. The caller has checked tier_is_supported. */
+ * copy their strings into the list's arena. */
 #ifndef TIER_STORED_H
 #define TIER_STORED_H
 
@@ -21,7 +21,7 @@ void tier_owner_addresses_store(struct record_list *records, const struct image 
 void tier_backup_state_store(struct record_list *records, const struct image *image,
                              const struct tier_backup_state *state);
 
-/* These four need tier_has_earlier_copies. A request with the offset 0 removes the topic's. */
+/* A request with the offset 0 removes the topic's. */
 void tier_backup_request_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                                struct backup_request request);
 void tier_backup_outcome_store(struct record_list *records, const struct image *image,
@@ -70,7 +70,5 @@ struct log_start tier_log_start(const struct image *image, struct topic_partitio
 
 /* Removes all that is stored under the id, with one record. */
 void tier_topic_forget(struct record_list *records, const struct image *image, struct uuid topic_id);
-/* Removes all metadata of tiered storage. */
-void tier_forget_all(struct record_list *records, const struct image *image);
 
 #endif

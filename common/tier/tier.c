@@ -2,18 +2,12 @@
 #include "common/tier/tier.h"
 
 #include "common/metadata/acls.h"
-#include "common/metadata/features.h"
 #include "common/metadata/topic_name.h"
 #include "common/wire/error.h"
 
 #include "wire/incremental_alter_configs.h"
 
 #include <stdlib.h>
-
-bool tier_is_supported(const struct image *image)
-{
-    return image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_TIERING;
-}
 
 bool tier_is_enabled(const struct image *image, struct string topic)
 {
@@ -76,8 +70,7 @@ bool tier_store_is_needed(const struct image *image)
 int64_t tier_undelete_ms(const struct image *image, struct string topic, int64_t setting_ms)
 {
     const struct topic_image *found = image_topic_by_name(image, topic);
-    const bool copied =
-        found != NULL && tier_has_copies(image, found) && image_feature(image, STRING(FEATURE_STORE)) >= 1;
+    const bool copied = found != NULL && tier_has_copies(image, found);
 
     return copied || tier_is_enabled(image, topic) ? setting_ms : 0;
 }

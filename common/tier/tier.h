@@ -34,8 +34,6 @@ struct incremental_alter_configs_response;
 
 /* --- the store --- */
 
-/* Whether metadata.version allows anything of this file to be written. */
-bool tier_is_supported(const struct image *image);
 /* The id in the marker object of the cluster's store. Zero: there is none yet, and no topic can use a store. */
 struct uuid tier_store_id(const struct image *image);
 /* Whether anything depends on that store: a tiered topic, one with whole copies, a pointer or a tombstone.
@@ -69,7 +67,7 @@ struct uuid tier_successor(const struct image *image, struct uuid former_id);
  * copy has yet to be looked up. */
 int64_t tier_undelete_offset(const struct image *image, struct topic_partition partition);
 
-/* --- whole copies; nothing of this is written without FEATURE_STORE --- */
+/* --- whole copies --- */
 
 /* A topic keeps the copies that it no longer renews for a while: its own after remote.backup.enable was turned off, and
  * those of its former ids after an undelete. Returns when TIER_ERASE may end that; -1: it keeps none. */

@@ -3,6 +3,7 @@
 #include "controller/api/api.h"
 
 #include "common/metadata/restore.h"
+#include "common/rpc/server/connection_usage.h"
 #include "common/trace/trace.h"
 #include "controller/state/nodes/broker_table.h"
 #include "wire/broker_registration.h"
@@ -73,7 +74,12 @@ void api_decide_registration(const struct decision *decision, struct rpc_request
     struct machine *machine = api_machine(request);
     const struct broker_registration_request *body = request->body;
     struct broker_registration_response *response = request->response;
+    const struct string version = rpc_usage_millrace_version(request);
 
+    if (version.data != NULL && old_servers_refuse_node(machine, body->broker_id, version)) {
+        response->error_code = ERROR_UNSUPPORTED_VERSION;
+        return;
+    }
     if (string_is(body->cluster_id, machine->options.cluster_id) && node_history_differs(machine, body)) {
         response->error_code = ERROR_OFFSET_OUT_OF_RANGE;
         return;

@@ -28,6 +28,7 @@ void api_find_quorum_problems(const struct machine *machine, struct problems *pr
     }
     const struct quorum_trouble trouble = quorum_find_trouble(machine->quorum);
 
+    old_servers_find_problems(machine, problems);
     check_log_writes(machine->options.quorum.directory, &trouble, problems);
     if (trouble.foreign_id != QUORUM_ID_UNKNOWN) {
         problems_add(problems, PROBLEM_SECOND_QUORUM,

@@ -388,7 +388,6 @@ static void begin_backup_wait(struct api_pending *pending, int32_t timeout_ms)
     pending->backup_wait = (struct backup_wait){
         .limit_ms = timeout_ms > 0 ? int64_min(timeout_ms / 2, shared ? BACKUP_WAIT_MS : BACKUP_WAIT_MAX_MS)
                                    : BACKUP_WAIT_MS,
-        .tracked = pending->held || request->pins.tracked,
         .since_offset =
             request->pins.offset > 0 ? request->pins.offset : image_offset(machine_newest(api_machine(request)))};
     env_timer_init(&pending->retry, attempt_again, pending);

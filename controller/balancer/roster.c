@@ -4,7 +4,6 @@
 #include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/base/string_list.h"
-#include "common/metadata/features.h"
 #include "common/metadata/move_marks.h"
 
 #include <stdio.h>
@@ -180,7 +179,7 @@ static enum roster_state state_of(const struct roster_node *node, const struct i
 static void judge_node(const struct roster_node *node, uint64_t dead_at_ns, struct roster_verdict *verdict)
 {
     if (node->active && (node->sample <= 0 || node->directory_count == 0)) {
-        hold(verdict, node->sample != 0 ? HOLD_OLD_NODE : HOLD_STARTING, node->id);
+        hold(verdict, HOLD_STARTING, node->id);
     }
     if (node->active || !node->holds) {
         return;
@@ -237,9 +236,6 @@ struct roster_verdict roster_assess(struct roster *roster, const struct image *i
     if (now_ns - roster->started_ns < calm_ns) {
         hold(&verdict, HOLD_STARTING, -1);
     }
-    if (image_feature(image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_MOVES) {
-        hold(&verdict, HOLD_FEATURE_LEVEL, -1);
-    }
     return verdict;
 }
 
@@ -261,29 +257,16 @@ int64_t roster_copy_rate(const struct roster_node *node, const struct balancer_s
     return settings->move_rate >> node->slowdown;
 }
 
-/* A node of an earlier release reports only the sum of its directories, which is enough if it has just one. It measures
- * with each sample, so after the heartbeat that brought the previous one. */
-static void take_directories(struct roster_node *node, const struct broker_image *broker,
-                             const struct broker_heartbeat_request *request)
+static void take_directories(struct roster_node *node, const struct broker_heartbeat_request *request)
 {
-    const bool sums = request->directories_count <= 0 && request->load_sample > 0 && broker->log_dir_count <= 1;
-    const struct broker_heartbeat_request_directories sum = {
-        .id = broker->log_dir_count > 0 ? broker->log_dirs[0] : UUID_ZERO,
-        .total = request->disk_total,
-        .used = request->disk_used};
-
-    node->directory_count = sums ? 1 : request->directories_count > 0 ? request->directories_count : 0;
-    node->directories = memory_resize(node->directories, (size_t)node->directory_count + 1, sizeof(sum));
+    node->directory_count = request->directories_count > 0 ? request->directories_count : 0;
+    node->directories = memory_resize(node->directories, (size_t)node->directory_count + 1, sizeof(*node->directories));
+    node->directories_offset = request->directories_offset;
     for (int32_t i = 0; i < node->directory_count; i++) {
-        node->directories[i] = sums ? sum : request->directories[i];
+        node->directories[i] = request->directories[i];
         node->directories[i].total = bounded(node->directories[i].total);
         node->directories[i].used = bounded(node->directories[i].used);
         node->directories[i].copied = bounded(node->directories[i].copied);
-    }
-    if (request->directories_count > 0) {
-        node->directories_offset = request->directories_offset;
-    } else if (request->load_sample != node->sample) {
-        node->directories_offset = node->sampled_offset;
     }
 }
 
@@ -292,7 +275,6 @@ static void take_sample(struct roster_node *node, const struct broker_heartbeat_
     const double p99_us = (double)bounded(request->produce_p99_us);
 
     node->sample = request->load_sample;
-    node->sampled_offset = request->current_metadata_offset;
     node->moving_count = request->moving_count > 0 ? request->moving_count : 0;
     node->moving = memory_resize(node->moving, (size_t)node->moving_count + 1, sizeof(*node->moving));
     for (int32_t i = 0; i < node->moving_count; i++) {
@@ -321,7 +303,7 @@ int64_t roster_hear(struct roster *roster, const struct image *image, const stru
         node->returned_ns = now_ns;
     }
     node->listed = node->listed || request->partition_loads_count > 0;
-    take_directories(node, image_broker(image, node->id), request);
+    take_directories(node, request);
     if (sampled) {
         take_sample(node, request, quiet);
     }

@@ -30,7 +30,6 @@ struct roster_node {
     int32_t directory_count;
     struct broker_heartbeat_request_directories *directories;
     int64_t directories_offset; /* the measurement includes the moves that had ended at this metadata offset */
-    int64_t sampled_offset;     /* its metadata offset in the heartbeat that brought `sample` */
     double quiet_p99_us; /* its usual produce latency while no move runs; 0: unknown */
     bool suffers;        /* its produce latency is well above that */
     int32_t slowdown;    /* its move rate is halved this many times */
@@ -59,8 +58,6 @@ enum roster_hold {
     HOLD_NODE_DOWN, /* `node` has replicas, and is down but not dead */
     /* These hold up healing too. */
     HOLD_RESTART,       /* `node` stopped or returned a short time ago: a rolling restart may be in progress */
-    HOLD_OLD_NODE,      /* `node` runs a release without move rates, or without reports for each directory */
-    HOLD_FEATURE_LEVEL, /* metadata.version does not allow reassignments */
     HOLD_RACK_DOWN,     /* all nodes of the rack of `node`, at least two, are down */
     HOLD_MANY_DOWN,     /* more than a third of the nodes are down */
 };

@@ -53,7 +53,6 @@ static uint64_t seconds_until(const struct balancer *balancer, uint64_t due_ns)
 static const char *held_state(const struct balancer *balancer, char summary[BALANCER_SUMMARY_SIZE])
 {
     const struct roster_verdict *verdict = &balancer->term.verdict;
-    const char *upgrade = verdict->dead > 0 ? "blocked" : "waiting";
 
     /* The nodes that seem to be down may be placeholders, and none of them is to be drained. */
     if (verdict->hold == HOLD_MANY_DOWN && image_restore_is_pending(machine_newest(balancer->machine))) {
@@ -66,13 +65,6 @@ static const char *held_state(const struct balancer *balancer, char summary[BALA
     if (verdict->hold == HOLD_RACK_DOWN) {
         return say(summary, "blocked", "the whole rack of node %d is fenced: bring it back, or replace its replicas "
                    "with millrace node drain", verdict->node);
-    }
-    if (verdict->hold == HOLD_FEATURE_LEVEL) {
-        return say(summary, upgrade, "metadata.version is too low for reassignments: run millrace upgrade");
-    }
-    if (verdict->hold == HOLD_OLD_NODE) {
-        return say(summary, upgrade, "node %d runs an earlier release: nothing is moved until it is upgraded",
-                   verdict->node);
     }
     if (verdict->dead == 0 && verdict->next >= 0) {
         return say(summary, "waiting", "node %d is fenced: healing starts in %" PRIu64 " s unless it returns",

@@ -6,7 +6,6 @@
 #include "common/base/base64.h"
 #include "common/base/fair_limit.h"
 #include "common/base/memory.h"
-#include "common/metadata/features.h"
 #include "common/metadata/logins.h"
 #include "common/runtime/runtime.h"
 #include "common/wire/error.h"
@@ -267,8 +266,7 @@ void console_session_begin(struct console_sessions *sessions, struct request *re
     const struct string value =
         arena_format(request->arena, "%" PRId64 " %.*s %s%.*s", now_ms + life_ms, STRING_ARGS(user),
                      session_seal(sessions, request, cookie, session).data, STRING_ARGS(session->groups));
-    const bool stored =
-        image_feature(request->loop.image, STRING(FEATURE_ACCESS)) >= 1 && store_session(request, cookie, value);
+    const bool stored = store_session(request, cookie, value);
 
     remember_session(sessions, cookie, session->user, value, stored);
     set_cookie(sessions, request, cookie, life_ms);

@@ -213,8 +213,8 @@ static void features_written(struct machine_write *write, enum status status)
     }
 }
 
-/* The first batch of a cluster: the id of its history and the levels of its features. A cluster of an earlier release
- * gets only the id. */
+/* The first batch of a cluster: the id of its history and the levels of its features. A cluster whose metadata has
+ * levels but no id gets only the id. */
 static void write_first_records(struct machine *machine)
 {
     struct arena arena;
@@ -284,8 +284,8 @@ static void on_role(void *context, bool leader, uint64_t term, int32_t leader_id
     if (leader) {
         env_at_turn_end(machine->env, &machine->lead_hook);
     }
-    /* A request may be decided before the end of the turn, and a first batch without an id marks a log as one of an
-     * earlier release. */
+    /* A request may be decided before the end of the turn, and the first batch of a log must have the id: see
+     * history_conflicts. */
     if (machine_is_active(machine) && machine->quorum != NULL && image_offset(machine_newest(machine)) < 0) {
         write_first_records(machine);
     }
@@ -300,6 +300,11 @@ static void on_role(void *context, bool leader, uint64_t term, int32_t leader_id
     if (machine->handler->role != NULL) {
         machine->handler->role(machine->context);
     }
+}
+
+static void on_connected(void *context, int32_t id)
+{
+    old_servers_check_controller(context, id);
 }
 
 static void on_fatal(void *context, const char *what, enum status why)
@@ -329,6 +334,7 @@ static const struct quorum_handler QUORUM_HANDLER = {
     .encode = on_encode,
     .release = on_release,
     .role = on_role,
+    .connected = on_connected,
     .fatal = on_fatal,
     .is_empty = on_is_empty,
     .history = on_history,

@@ -28,6 +28,7 @@
 #include "controller/machine/machine_names.h"
 #include "controller/machine/metadata_log.h"
 #include "controller/machine/observers.h"
+#include "controller/machine/old_servers.h"
 #include "controller/machine/peer_reports.h"
 #include "controller/machine/snapshot_cache.h"
 #include "controller/quorum/quorum.h"
@@ -160,6 +161,7 @@ struct machine {
     } foreign_node;
     struct forwarder forwarder;
     struct peer_reports peer_reports;
+    struct old_servers old_servers;
     struct machine_names names;
     void (*closed)(void *context); /* of machine_close */
     void *closed_context;
@@ -235,6 +237,8 @@ struct machine_watch {
 void machine_watch(struct machine *machine, struct machine_watch *watch);
 /* Wakes all: also used when the machine closes. */
 void machine_wake_watches(struct machine *machine);
+/* old_snapshots.c: call once, after machine_create. */
+void machine_recover_removals(struct machine *machine);
 
 /* Between the files of this folder. */
 

@@ -5,9 +5,11 @@
 #include "controller/machine/machine.h"
 
 #include "common/metadata/tokens.h"
+#include "common/metadata/features.h"
 #include "common/trace/trace.h"
 #include "controller/state/access/token_table.h"
 #include "controller/state/access/user_table.h"
+#include "controller/state/migration.h"
 #include "controller/state/nodes/node_settings.h"
 #include "controller/state/tier/backup_default.h"
 #include "controller/state/topics/internal_growth.h"
@@ -59,6 +61,10 @@ static void run(void *context)
     }
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
+    if (migration_decide(&decision)) {
+        trace_info("metadata_migrated",
+                   T_INT("from", image_feature(decision.image, STRING(FEATURE_METADATA_VERSION))));
+    }
     node_settings_agree(&decision);
     /* These steps may change the same partition, so they do not share a decision. */
     if (records.count == 0) {

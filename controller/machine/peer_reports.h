@@ -1,5 +1,5 @@
-/* Asks other controllers for their problems, for clients that cannot reach them. A connection is opened by the first
- * question, so a cluster that nobody asks pays nothing. Questions to one controller share the call that is in flight.
+/* Asks other controllers for their release and their problems. A connection is opened by the first
+ * question. Questions to one controller share the call that is in flight.
  * Everything happens on the controller's loop. */
 #ifndef MACHINE_PEER_REPORTS_H
 #define MACHINE_PEER_REPORTS_H

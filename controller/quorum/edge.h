@@ -56,7 +56,7 @@ enum edge_kind {
     EDGE_VOTE_RESULT = 4,
     EDGE_SNAPSHOT_CHUNK = 5,
     EDGE_TIMEOUT_NOW = 6,
-    EDGE_HELLO = 7, /* not for the library (peers.c); earlier releases close the connection on it */
+    EDGE_HELLO = 7, /* not for the library (peers.c) */
     EDGE_KIND_LAST = EDGE_HELLO
 };
 

@@ -20,7 +20,7 @@ static bool began_with_id(struct history history)
     return (history.id & ID_FROM_START) != 0;
 }
 
-/* A log of an earlier release, whose first command has no id. */
+/* A log that got its id only later, because an earlier release wrote its first command. */
 static bool began_without_id(struct history history)
 {
     return history.stage >= HISTORY_USED && !began_with_id(history);

@@ -32,8 +32,7 @@ bool history_conflicts(struct history a, struct history b);
 /* Whether a controller with `own` may vote for, or take entries from, a controller with `peer`. */
 bool history_may_follow(struct history own, struct history peer);
 
-/* Releases 1 to 3 close the connection on a frame of an unknown kind, but all of them drop a stale append result of
- * term 1, which no controller ever sent. An announcement therefore has that form. */
+/* On the wire an announcement is a stale append result of term 1, which Raft itself never sends. */
 struct edge_message history_announcement_encode(struct history_announcement announcement, int32_t receiver);
 /* False: the message is no announcement. */
 bool history_announcement_decode(const struct edge_message *message, struct history_announcement *announcement);

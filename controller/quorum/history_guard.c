@@ -250,18 +250,6 @@ void guard_hear(struct quorum *quorum, struct quorum_peer *peer, struct history_
     }
 }
 
-/* An earlier release announces nothing. A log without commands has at most one entry for each term. */
-static void infer_stage(struct quorum *quorum, struct quorum_peer *peer, const struct edge_vote *vote)
-{
-    const enum history_stage stage = vote->last_index > vote->last_term ? HISTORY_USED
-                                     : vote->last_index > 1             ? HISTORY_BEGUN
-                                                                        : HISTORY_EMPTY;
-
-    peer->announcement = (struct history_announcement){.history.stage = stage};
-    peer->history_known = true;
-    guard_update(quorum);
-}
-
 bool guard_admits(struct quorum *quorum, struct quorum_peer *peer, const struct edge_message *message)
 {
     const struct history theirs = peer->announcement.history;
@@ -270,16 +258,10 @@ bool guard_admits(struct quorum *quorum, struct quorum_peer *peer, const struct 
         quorum_now_ms(quorum) - quorum->guard.started_ms < REFILL_SILENCE * quorum->options.election_timeout_ms) {
         return false;
     }
-    if (!peer->announces) {
-        if (message->kind == EDGE_VOTE) {
-            infer_stage(quorum, peer, &message->vote);
-        }
-        return true;
-    }
-    if (guard_is_foreign(quorum, peer)) {
+    if (peer->refused || guard_is_foreign(quorum, peer)) {
         return false;
     }
-    if (message->kind == EDGE_APPEND_RESULT || message->kind == EDGE_VOTE_RESULT) {
+    if (!peer->announces || message->kind == EDGE_APPEND_RESULT || message->kind == EDGE_VOTE_RESULT) {
         return true;
     }
     /* The candidate may have waited long enough itself, or may not reach the survivor. */

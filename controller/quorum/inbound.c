@@ -69,7 +69,7 @@ static void quorum_inbound_forget(struct quorum_inbound *inbound)
         return;
     }
     peer->inbound = NULL;
-    peer->greeted_ns = 0; /* its next process may be of an earlier release */
+    peer->greeted_ns = 0;
     peer->announces = false;
     if (!quorum->failed) {
         peers_greet(quorum, false);
@@ -96,14 +96,33 @@ static bool quorum_inbound_identify(struct quorum_inbound *inbound, int32_t send
         peer->inbound = inbound;
         peer->confirmed_index = 0;
         peer->last_caught_up_ns = 0;
-        peer->announces = false;
+        peer->announces = peer->refused = false;
         peers_greet(quorum, false);
         link_retry_now(&peer->link);
+        if (quorum->handler->connected != NULL) {
+            quorum->handler->connected(quorum->context, sender);
+        }
         if (older != NULL && quorum->options.rules.q11_one_connection) {
             quorum_inbound_shut(older);
         }
     }
     return true;
+}
+
+void quorum_refuse_peer(struct quorum *quorum, int32_t id)
+{
+    struct quorum_peer *peer = quorum_peer_of(quorum, id);
+
+    if (peer != NULL) {
+        peer->refused = true;
+    }
+}
+
+bool quorum_refuses_peer(const struct quorum *quorum, int32_t id)
+{
+    const struct quorum_peer *peer = quorum_peer_of(quorum, id);
+
+    return peer != NULL && peer->refused && peer->inbound != NULL;
 }
 
 /* A hello that is addressed to nobody comes from a bootstrap connection, which must not replace its sender's link. */

@@ -222,15 +222,6 @@ static void encode_hello(const struct quorum *quorum, int32_t receiver, bool nam
     edge_encode(quorum->core.options.identity, &message, into);
 }
 
-/* Releases 1 and 2 close the connection on a hello, so a peer gets one only if it is known to be newer. The exception:
- * an empty controller greets a peer from which it has no connection. That peer may have been recovered as the only
- * voter, and then knows no address to respond to. A peer of those releases connects when it has something to send. */
-static bool gets_hello(const struct quorum *quorum, const struct quorum_peer *peer)
-{
-    return quorum_allows_changes(quorum) || quorum->options.voter_count == 0 || peer->greeted_ns != 0 ||
-           (guard_history(quorum).stage == HISTORY_EMPTY && peer->inbound == NULL);
-}
-
 void peers_greet(struct quorum *quorum, bool again)
 {
     const struct history_announcement own = {guard_history(quorum), .unlisted = quorum->options.voter_count == 0};
@@ -242,9 +233,7 @@ void peers_greet(struct quorum *quorum, bool again)
         const struct edge_message announcement = history_announcement_encode(own, peer->id);
 
         buffer_clear(&frames);
-        if (gets_hello(quorum, peer)) {
-            encode_hello(quorum, peer->id, members_find(&quorum->core.members, peer->id) == NULL, &frames);
-        }
+        encode_hello(quorum, peer->id, members_find(&quorum->core.members, peer->id) == NULL, &frames);
         edge_encode(quorum->core.options.identity, &announcement, &frames);
         link_greet(&peer->link, buffer_bytes(&frames), again);
     }

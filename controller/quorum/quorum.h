@@ -135,6 +135,8 @@ struct quorum_handler {
      * comes once per term. Otherwise `leader_id` is who leads, or QUORUM_ID_UNKNOWN. Proposals in flight were called
      * back before leadership is reported lost. */
     void (*role)(void *context, bool leader, uint64_t term, int32_t leader_id);
+    /* Another controller has opened a connection, and may be a new process. May be NULL. Must not propose. */
+    void (*connected)(void *context, int32_t id);
     /* The quorum cannot go on: the disk failed or an invariant is broken. The process must end; nothing is answered or
      * written from here on. `what` is a sentence for the operator. */
     void (*fatal)(void *context, const char *what, enum status why);
@@ -203,8 +205,11 @@ const struct quorum_members *quorum_current_members(const struct quorum *quorum)
 bool quorum_locate(const struct quorum *quorum, struct quorum_member *member);
 /* How this controller connects to another one now; NULL: it does not. Borrowed for the turn. */
 const struct quorum_voter *quorum_reach(const struct quorum *quorum, int32_t id);
-/* Whether all controllers are known to be of a release that can change the members. Until then this one writes and
- * sends nothing that an earlier release cannot read. Has no effect on a quorum whose members have changed. */
+/* Ignores all Raft messages of this controller until its next connection. */
+void quorum_refuse_peer(struct quorum *quorum, int32_t id);
+/* Whether such a controller is still connected. */
+bool quorum_refuses_peer(const struct quorum *quorum, int32_t id);
+/* Whether the members may be changed (kraft.version). Has no effect on a quorum whose members have changed. */
 void quorum_allow_changes(struct quorum *quorum, bool allowed);
 bool quorum_allows_changes(const struct quorum *quorum);
 

@@ -33,7 +33,8 @@ struct quorum_peer {
     struct quorum_member said; /* what its last hello said; the id is QUORUM_ID_UNKNOWN before the first */
     struct history_announcement announcement; /* its last one, which outlasts the connection */
     bool history_known;        /* `announcement` is set */
-    bool announces;            /* an announcement came on the present connection; earlier releases send none */
+    bool announces;            /* an announcement came on the present connection */
+    bool refused;              /* quorum_refuse_peer was called during that connection */
 };
 
 /* history_guard.c */

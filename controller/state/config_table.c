@@ -11,7 +11,6 @@
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/config/tls_config.h"
-#include "common/metadata/features.h"
 #include "common/metadata/topic_name.h"
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/mirror/mirror_table.h"
@@ -133,22 +132,9 @@ static const struct config_definition *find_definition(struct alteration *altera
                  arena_format(arena, "%.*s cannot be set per node: set it for the whole cluster", STRING_ARGS(key)));
             return NULL;
         }
-        if (controller_config_is_access_rule(key) &&
-            image_feature(alteration->decision->image, STRING(FEATURE_ACCESS)) < 1) {
-            fail(alteration, ERROR_INVALID_CONFIG,
-                 arena_format(arena, "%.*s needs " FEATURE_ACCESS " 1: run millrace upgrade.", STRING_ARGS(key)));
-            return NULL;
-        }
         return controller_config_dynamic(key);
     }
     if (alteration->type == CONFIG_GROUP) {
-        /* An earlier node does not describe the list, so a redrive through it would return the letters. */
-        if (string_is(key, GROUP_CONFIG_RESOLVED_LETTERS) &&
-            image_feature(alteration->decision->image, STRING(FEATURE_INTEGRITY)) < 1) {
-            fail(alteration, ERROR_INVALID_CONFIG,
-                 STRING("Resolving single dead letters needs " FEATURE_INTEGRITY " 1: run millrace upgrade."));
-            return NULL;
-        }
         if (group_config_find(key) != NULL) {
             return &group_config_find(key)->definition;
         }
@@ -464,7 +450,7 @@ static bool check_config_policy(struct alteration *alteration)
     return violation.data == NULL || fail(alteration, ERROR_POLICY_VIOLATION, violation);
 }
 
-/* Judges what the topic will have altogether. Only if that changes: earlier releases let such values pass. */
+/* Judges what the topic will have altogether. Only if that changes: stored values may not have been checked. */
 static bool check_agreement(struct alteration *alteration)
 {
     struct topic_config_sources sources;

@@ -3,7 +3,6 @@
 
 #include "common/client/resolved_letters.h"
 #include "common/metadata/dead_letter_owner.h"
-#include "common/metadata/features.h"
 
 struct string dead_letter_config_denial(const struct decision *decision, struct string group_id, struct string topic)
 {
@@ -93,22 +92,8 @@ struct string dead_letter_config_fit(const struct decision *decision, struct str
     const struct string name = image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_DEAD_LETTER_TOPIC));
     const struct topic_image *topic = name.size > 0 ? image_topic_by_name(image, name) : NULL;
 
-    if (!letter_list_fits(list, RESOLVED_UNFOLDED_MAX) && topic != NULL &&
-        image_feature(image, STRING(FEATURE_ACCESS)) >= 1) {
+    if (!letter_list_fits(list, RESOLVED_UNFOLDED_MAX) && topic != NULL) {
         list = resolved_letters_fold(&(struct resolved_letters){list, topic_image_id(topic)}, decision->arena);
     }
     return letter_list_fits(list, CONFIG_ITEMS_MAX) ? list : STRING_NULL;
-}
-
-struct string dead_letter_config_folded_group(const struct image *image)
-{
-    for (size_t i = 0; i < image_config_resource_count(image, CONFIG_GROUP); i++) {
-        const struct string group_id = image_config_resource_at(image, CONFIG_GROUP, i);
-        const struct string list = image_config(image, CONFIG_GROUP, group_id, STRING(GROUP_CONFIG_RESOLVED_LETTERS));
-
-        if (list.size > 0 && memchr(list.data, '+', list.size) != NULL) {
-            return group_id;
-        }
-    }
-    return STRING_NULL;
 }

@@ -18,7 +18,5 @@ void dead_letter_config_undelete(const struct decision *decision, struct uuid fr
 
 /* The value to store for a group's resolved letters: `list`, folded if it is long. Null if even that is too long. */
 struct string dead_letter_config_fit(const struct decision *decision, struct string group_id, struct string list);
-/* A group whose resolved letters are folded, borrowed from the image; null if there is none. */
-struct string dead_letter_config_folded_group(const struct image *image);
 
 #endif

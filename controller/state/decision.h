@@ -22,9 +22,7 @@ struct log_ends;
  * longer `waiting`. */
 struct backup_wait {
     int64_t limit_ms;
-    /* The request has waited for `waited_ms`, since the metadata was at `since_offset`. Otherwise a node of release
-     * 0.7.0 repeats it, and only the time of the request for the backup tells how long it has waited. */
-    bool tracked;
+    /* The request has waited for `waited_ms`, since the metadata was at `since_offset`. */
     int64_t waited_ms;
     int64_t since_offset;
     struct bytes topic_ids; /* of a struct topic_pins, from the first decision; empty during that one */

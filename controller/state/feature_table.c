@@ -2,16 +2,7 @@
 #include "controller/state/feature_table.h"
 
 #include "common/config/cluster/topic_config.h"
-#include "common/base/attributes.h"
-#include "common/config/controller_config.h"
-#include "common/metadata/acls.h"
-#include "common/metadata/quotas.h"
-#include "common/metadata/tokens.h"
-#include "common/mirror/stored.h"
-#include "common/tier/stored.h"
-#include "controller/state/dead_letter_config.h"
 #include "controller/state/default_changes.h"
-#include "controller/state/mirror/mirror_table.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/producer_ids.h"
 
@@ -23,7 +14,7 @@ enum upgrade_type { UPGRADE_TYPE_UPGRADE = 1, UPGRADE_TYPE_SAFE_DOWNGRADE = 2, U
 /* The first version with one result for all. */
 #define VERSION_WITHOUT_ROWS 2
 
-static void finalize(const struct decision *decision, const char *name, int16_t level)
+void feature_table_finalize(const struct decision *decision, const char *name, int16_t level)
 {
     struct feature_level_record *record = record_list_add(decision->records, METADATA_FEATURE_LEVEL_RECORD);
 
@@ -40,7 +31,7 @@ void feature_table_bootstrap(const struct decision *decision)
     const struct feature_support *supported = features_supported(&count);
 
     for (size_t i = 0; i < count; i++) {
-        finalize(decision, supported[i].name, supported[i].level_max);
+        feature_table_finalize(decision, supported[i].name, supported[i].level_max);
     }
     eligible_leaders_begin(decision);
     producer_ids_jump(decision, image_next_producer_id(decision->image));
@@ -90,19 +81,6 @@ static bool leaders_eligible(const struct image *image)
     return false;
 }
 
-static bool has_access_control_records(const struct image *image)
-{
-    return acl_set_count(image_acls(image)) > 0 || image_quota_count(image) > 0 || image_token_count(image) > 0;
-}
-
-const char *feature_table_refuses_access_control(const struct image *image)
-{
-    return image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_ACCESS_CONTROL
-               ? NULL
-               : "ACLs, client quotas and delegation tokens need metadata.version 32. Upgrade all servers, then run "
-                 "`millrace upgrade`.";
-}
-
 /* Null: it is allowed. */
 static struct string update_problem(const struct update *update)
 {
@@ -114,8 +92,8 @@ static struct string update_problem(const struct update *update)
     if (support == NULL) {
         return arena_format(arena, "Feature %.*s is not supported by this version.", STRING_ARGS(update->name));
     }
-    if (update->level < support->level_min || update->level > support->level_max) {
-        return arena_format(arena, "%s supports levels %d to %d, not %d.", support->name, support->level_min,
+    if (update->level < support->level_floor || update->level > support->level_max) {
+        return arena_format(arena, "%s supports levels %d to %d, not %d.", support->name, support->level_floor,
                             support->level_max, update->level);
     }
     if (update->level < present && !update->downgrade) {
@@ -130,61 +108,14 @@ static struct string update_problem(const struct update *update)
         leaders_eligible(update->decision->image)) {
         return STRING("Some partitions have too few in-sync replicas; wait for their replicas to catch up first.");
     }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_USERS &&
-        image_credential_count(update->decision->image) > 0) {
-        return STRING("SCRAM credentials exist, which earlier versions cannot read; delete them first.");
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_ACCESS_CONTROL &&
-        has_access_control_records(update->decision->image)) {
-        return STRING("ACLs, client quotas or delegation tokens exist, which earlier versions cannot read; delete them "
-                      "first.");
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_MIRRORS &&
-        mirror_link_count(update->decision->image) > 0) {
-        return STRING("Mirror links exist, which earlier versions cannot read; remove them first.");
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_TIERING &&
-        tier_store_is_needed(update->decision->image)) {
-        return STRING("Topics use the store, or have not been erased from it yet, which earlier versions cannot read; "
-                      "see `millrace topic ls --deleted`.");
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_SCHEMA_VALIDATION &&
-        topic_with_schema_validation(update->decision->image).data != NULL) {
-        return arena_format(arena, "Topic %.*s has schema validation, which earlier versions ignore; turn it off "
-                                   "first.", STRING_ARGS(topic_with_schema_validation(update->decision->image)));
-    }
-    if (string_is(update->name, FEATURE_STORE) && update->level < present &&
-        tier_store_is_needed(update->decision->image)) {
-        return STRING("Topics use the store, and earlier versions cannot read all that it holds of them.");
-    }
     if (string_is(update->name, FEATURE_DYNAMIC_QUORUM) && update->level < present &&
         update->decision->dynamic_quorum) {
-        return STRING("The members of the quorum have changed, which earlier versions cannot read.");
+        return STRING("The members of the quorum have changed, which needs the present level.");
     }
     incapable = find_incapable(update);
     if (incapable >= 0) {
         return arena_format(arena, "Node %d does not support level %d of %s: it runs a different version.", incapable,
                             update->level, support->name);
-    }
-    return STRING_NULL;
-}
-
-/* Null if the cluster can do without FEATURE_ACCESS. */
-static struct string access_downgrade_problem(const struct decision *decision)
-{
-    const struct image *image = decision->image;
-    const struct string queue = dead_letter_config_folded_group(image);
-
-    if (queue.data != NULL) {
-        return arena_format(decision->arena, "Earlier versions would return the resolved dead letters of %.*s; delete "
-                            "them, and unset the group's errors.deadletterqueue.resolved.", STRING_ARGS(queue));
-    }
-    for (size_t i = 0; i < image_config_count(image, CONFIG_BROKER, STRING("")); i++) {
-        const struct string key = image_config_at(image, CONFIG_BROKER, STRING(""), i).name;
-
-        if (controller_config_is_access_rule(key)) {
-            return arena_format(decision->arena, "Earlier versions ignore %.*s; unset it first.", STRING_ARGS(key));
-        }
     }
     return STRING_NULL;
 }
@@ -207,28 +138,7 @@ static struct string judge(struct update *update, const struct update_features_r
     update->level = wanted->max_version_level;
     update->downgrade = version > 0 ? wanted->upgrade_type != UPGRADE_TYPE_UPGRADE : wanted->allow_downgrade;
     update->support = feature_support_find(wanted->feature);
-    const struct string problem = update_problem(update);
-
-    if (problem.data == NULL && string_is(update->name, FEATURE_REGISTRY) && update->level == 0 &&
-        topic_is_managed_by_registry(update->decision->image, STRING("_schemas"))) {
-        return STRING("Earlier versions have no schema registry; run `millrace schema release` first.");
-    }
-    return problem.data == NULL && string_is(update->name, FEATURE_ACCESS) && update->level == 0
-               ? access_downgrade_problem(update->decision)
-               : problem;
-}
-
-static void cross_mirror_level(const struct decision *decision, int16_t from, int16_t to)
-{
-    const int64_t next_id = image_next_producer_id(decision->image);
-
-    if (from < METADATA_VERSION_WITH_MIRRORS && to >= METADATA_VERSION_WITH_MIRRORS) {
-        /* If the counter has jumped already, it is no longer known how many of the ids below the jump were used. */
-        mirror_low_producer_ids_store(decision->records, decision->image,
-                                      next_id < PRODUCER_ID_JUMP_UNIT ? next_id : PRODUCER_ID_JUMP_UNIT);
-    } else if (to < METADATA_VERSION_WITH_MIRRORS) {
-        mirror_table_forget_promoted(decision);
-    }
+    return update_problem(update);
 }
 
 /* Without the safe defaults, a min.insync.replicas that nobody has set falls to 1. */
@@ -248,22 +158,12 @@ static void apply_update(const struct update *update, struct update_features_res
     if (update->level == present) {
         return;
     }
-    finalize(update->decision, update->support->name, update->level);
+    feature_table_finalize(update->decision, update->support->name, update->level);
     if (string_is(update->name, FEATURE_ELIGIBLE_LEADERS) && present == 0) {
         eligible_leaders_begin(update->decision);
     }
     if (string_is(update->name, FEATURE_DEFAULTS)) {
         cross_defaults_level(update, response);
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION)) {
-        cross_mirror_level(update->decision, present, update->level);
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_TIERING) {
-        tier_forget_all(update->decision->records, update->decision->image);
-    }
-    if (string_is(update->name, FEATURE_METADATA_VERSION) && present < METADATA_VERSION_WITH_OWN_PRODUCER_IDS &&
-        update->level >= METADATA_VERSION_WITH_OWN_PRODUCER_IDS) {
-        producer_ids_jump(update->decision, image_next_producer_id(update->decision->image));
     }
 }
 

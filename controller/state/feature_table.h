@@ -14,7 +14,7 @@ void feature_table_bootstrap(const struct decision *decision);
 void feature_table_update(const struct decision *decision, int16_t version,
                           const struct update_features_request *request, struct update_features_response *response);
 
-/* NULL if ACLs, client quotas and delegation tokens may be stored; else the message for UNSUPPORTED_VERSION. */
-const char *feature_table_refuses_access_control(const struct image *image);
+/* Adds the record that sets a level, without any check. `name` is static. */
+void feature_table_finalize(const struct decision *decision, const char *name, int16_t level);
 
 #endif

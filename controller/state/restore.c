@@ -209,7 +209,7 @@ bool restore_is_unplaced(const struct partition_image *partition)
 static void place_partition(const struct decision *decision, struct placement *placement, struct uuid topic_id,
                             int32_t index, struct partition_image row)
 {
-    const size_t open = placement_open_count(placement, row.replica_count);
+    const size_t open = placement_open_count(placement);
     const int16_t count = (int16_t)(open < (size_t)row.replica_count ? open : (size_t)row.replica_count);
     int32_t *replicas = arena_need(decision->arena, (size_t)row.replica_count, sizeof(*replicas));
     struct uuid *directories = arena_need(decision->arena, (size_t)row.replica_count, sizeof(*directories));
@@ -370,7 +370,6 @@ static bool elect(const struct decision *decision, struct uuid topic_id, int32_t
         return false;
     }
     row.leader = longest.broker_id;
-    /* Older nodes report no latest_epoch. */
     row.leader_epoch = higher_epoch(higher_epoch(row.leader_epoch, longest.last_epoch), longest.latest_epoch) + 1;
     row.partition_epoch++;
     row.isr = ids_copy(decision->arena, &row.leader, 1);

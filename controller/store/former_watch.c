@@ -41,7 +41,7 @@ enum status former_watch_list(struct former_watch *watch, const struct image *im
     for (size_t i = 0; status == STATUS_OK && !uuid_is_zero(image_former_cluster_at(image, i)); i++) {
         const struct store_location former = {.cluster = image_former_cluster_at(image, i)};
 
-        /* Of every history, because the backups of all are erased. Earlier releases make only backups. */
+        /* Of every history, because the backups of all are erased. */
         (void)snprintf(folder, sizeof(folder), "%scluster/claim/", store_folder_of_cluster(former.cluster).text);
         status = store_list(store, call, folder, NULL, watch_visit, watch);
         if (status == STATUS_OK) {

@@ -184,7 +184,7 @@ static bool marker_is_wanted(const struct store_keeper *keeper, const struct ima
 {
     const struct uuid id = tier_store_id(image);
 
-    return machine_is_active(keeper->machine) && tier_is_supported(image) &&
+    return machine_is_active(keeper->machine) &&
            (uuid_is_zero(id) || (uuid_equal(id, keeper->missing) && !tier_store_is_needed(image)));
 }
 
@@ -460,7 +460,7 @@ static void keeper_tick(void *context)
     }
     if (marker_is_wanted(keeper, machine_newest(machine))) {
         marker_write(keeper);
-    } else if (keeper->saved != NULL && tier_has_backup_state(machine_newest(machine)) &&
+    } else if (keeper->saved != NULL &&
                tier_backup_state_of(machine->image).stored_offset < image_offset(keeper->saved)) {
         keeper_decide(keeper, backup_record);
     } else if (verified && lookup_is_due(keeper)) {

@@ -178,7 +178,7 @@ static bool nodes_await_confirmation(const struct image *image, const struct tie
     for (size_t i = 0; i < image_broker_count(image); i++) {
         waiting |= image_broker_at(image, i)->epoch > ownership->confirmed_offset;
     }
-    return waiting && ownership->role == TIER_OWNER && tier_has_claims(image);
+    return waiting && ownership->role == TIER_OWNER;
 }
 
 /* --- steps --- */
@@ -194,9 +194,7 @@ static void step_claim(struct owner_step *step)
     owner->term.drawn = step->next.claim;
     owner->term.drawn_offset = image_offset(owner->machine->image);
     owner->term.due_ns = 0;
-    /* Controllers of a release without claims would not keep the addresses up to date. */
-    tier_owner_addresses_store(step->decision.records, step->decision.image,
-                               tier_has_claims(step->decision.image) ? addresses : STRING_NULL);
+    tier_owner_addresses_store(step->decision.records, step->decision.image, addresses);
 }
 
 static void end_grace(struct tier_ownership *ownership)
@@ -341,7 +339,7 @@ static void step_without_rival(struct owner_step *step)
     struct tier_ownership *next = &step->next;
 
     ASSERT(!check->claims.foreign && !check->suspect);
-    if (!check->fresh && !check->full && (next->role == TIER_TAKING || tier_has_claims(check->image))) {
+    if (!check->fresh && !check->full) {
         if (term->check_ns >= term->trusted_ns) {
             step_claim(step);
         }
@@ -491,8 +489,7 @@ static void owner_start_check(struct store_owner *owner, const struct tier_owner
 {
     struct owner_term *term = &owner->term;
     const bool fresh = ownership->claim.number > 0 && claims_equal(ownership->claim, term->drawn);
-    const bool moved = !fresh && ownership->role != TIER_GUEST && tier_has_claims(owner->machine->image) &&
-                       owner_has_moved(owner);
+    const bool moved = !fresh && ownership->role != TIER_GUEST && owner_has_moved(owner);
 
     term->check_ns = owner_now(owner);
     owner->check = (struct owner_check){
@@ -515,8 +512,8 @@ static void owner_tick(void *context)
     const struct tier_ownership ownership = tier_ownership_of(image);
     const uint64_t now_ns = owner_now(owner);
     const bool current = !uuid_is_zero(tier_store_id(image)) && owner_is_current(owner, &ownership);
-    const bool renews = tier_has_claims(image) && term->drawn.number > 0 &&
-                        claims_equal(ownership.claim, term->drawn) && claims_equal(ownership.claim, term->verified);
+    const bool renews = term->drawn.number > 0 && claims_equal(ownership.claim, term->drawn) &&
+                        claims_equal(ownership.claim, term->verified);
     const bool awaited = ownership.request != 0 || ownership.role == TIER_TAKING || term->error[0] != '\0' ||
                          (now_ns >= term->trusted_ns && nodes_await_confirmation(image, &ownership));
 

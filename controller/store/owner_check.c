@@ -130,8 +130,7 @@ enum status owner_check_run(struct owner_check *check, struct store *store, stru
     const struct store_name folder = store_folder_of_claims(check->cluster_id, tier_history(check->image));
     const struct store_claim claim = check->ownership.claim;
     const bool stores = !check->suspect && check->ownership.role != TIER_GUEST && claim.number > 0;
-    const bool unclaimed = check->ownership.role == TIER_OWNER && !check->proven &&
-                           (claim.number == 0 || !tier_has_claims(check->image));
+    const bool unclaimed = check->ownership.role == TIER_OWNER && !check->proven && claim.number == 0;
     enum status status = check_marker(check, store, call, &folder);
 
     if (status == STATUS_OK && !(stores && check->fresh)) {

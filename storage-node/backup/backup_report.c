@@ -22,8 +22,8 @@ void backups_watch_metadata(struct backups *backups)
             .inherited = !watch->expected, .stored_offset = offset, .since_ns = env_now_ns(shard->env)};
     }
     /* The clock starts when the node has joined the cluster, however long it has waited for the controllers. */
-    watch->expected = !shard->replicas.unregistered && tier_has_backup_state(shard->image) &&
-                      !image_restore_is_pending(shard->image) && tier_ownership_of(shard->image).role == TIER_OWNER &&
+    watch->expected = !shard->replicas.unregistered && !image_restore_is_pending(shard->image) &&
+                      tier_ownership_of(shard->image).role == TIER_OWNER &&
                       (has_store || !uuid_is_zero(tier_store_id(shard->image)));
 }
 

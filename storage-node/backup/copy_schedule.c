@@ -85,7 +85,7 @@ static void target_report(const struct copy_schedule *schedule, const struct cop
 {
     const struct shard *shard = schedule->backups->shard;
 
-    if (target->stored && !schedule->internal && tier_has_earlier_copies(shard->image) &&
+    if (target->stored && !schedule->internal &&
         tier_reported_copy_ms(shard->image, target->key) != target->whole_ms) {
         tier_send_backup_report(
             shard, &(struct tier_backup_report){

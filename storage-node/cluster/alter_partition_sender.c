@@ -81,10 +81,6 @@ static void proposal_take_result(struct isr_proposal *proposal,
         proposal->answer = ISR_UNKNOWN; /* committed in a new leader epoch: wait for the metadata */
         return;
     }
-    if (answer->partition_epoch == proposal->partition_epoch) {
-        proposal->answer = ISR_UNCHANGED;
-        return;
-    }
     proposal->committed = true;
     proposal->has_eligible = answer->has_eligible_leaders;
     proposal->partition_epoch = answer->partition_epoch;

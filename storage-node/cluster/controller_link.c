@@ -9,6 +9,7 @@
 #include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/rpc/client/channel.h"
+#include "common/rpc/release_floor.h"
 #include "common/rpc/server/apis/api_versions.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/trace/trace.h"
@@ -19,6 +20,8 @@
 #include "wire/broker_heartbeat.h"
 #include "wire/broker_registration.h"
 #include "wire/describe_cluster.h"
+
+#include <stdio.h>
 
 #define LINK_CONNECT_TIMEOUT_MS 3000
 /* For a controller that was there a moment ago, in addition to the measured time of a reconnection. */
@@ -56,6 +59,7 @@ struct controller_link {
     struct env_timer keepalive_timer;
     struct controller_list controllers;
     struct controller_link_listener current; /* controllers.current, with the credentials for it */
+    bool described;  /* the controller of `control` has told its release, and the cluster's id is known */
     bool registered; /* false from the start of each registration until it succeeds */
     bool calling;
     struct rpc_call call; /* registration or heartbeat, one at a time */
@@ -221,6 +225,7 @@ static void link_opened(void *context)
     link->opened_ns = env_now_ns(link->env);
     link->control_open = true;
     link->history_matches = false;
+    link->described = false;
     link->again = false;
     rpc_channel_connect(&link->forwarding);
     link_register(link);
@@ -334,24 +339,40 @@ static void link_call_start(struct controller_link *link, void (*done)(struct rp
     rpc_client_call(link->control.client, &link->call, key, version, request, link_patience_ms(link));
 }
 
+/* Whether the response is the active controller's, and its release too old. No other controller registers a node. */
+static bool link_refuses_release(const struct controller_link *link, const struct describe_cluster_response *response)
+{
+    const bool named = response->self_count > 0;
+    const struct string version = named ? response->self->version : STRING("");
+    char why[256];
+
+    if ((named && response->self->id != response->controller_id) || !release_is_too_old(version)) {
+        return false;
+    }
+    (void)snprintf(why, sizeof(why), "the controllers run release %.*s, which is too old for this node: %s",
+                   STRING_ARGS(named ? version : STRING("(unknown)")), RELEASE_FLOOR_REMEDY);
+    link->handler->refused(link->context, why);
+    return true;
+}
+
 static void link_asked_cluster(struct rpc_call *call)
 {
     struct controller_link *link = call->context;
     const struct describe_cluster_response *response = call->response;
-    bool known = false;
+    const bool described = call->status == STATUS_OK && response->error_code == ERROR_NONE;
+    const bool refused = described && link_refuses_release(link, response);
 
     link->calling = false;
-    if (call->status == STATUS_OK && response->error_code == ERROR_NONE && response->cluster_id.size > 0) {
-        known = link->handler->cluster_id(link->context, response->cluster_id) == STATUS_OK;
-        if (known) {
-            link->cluster_id = memory_copy_text(response->cluster_id.data, response->cluster_id.size);
-        }
+    if (described && !refused && link->cluster_id == NULL && response->cluster_id.size > 0 &&
+        link->handler->cluster_id(link->context, response->cluster_id) == STATUS_OK) {
+        link->cluster_id = memory_copy_text(response->cluster_id.data, response->cluster_id.size);
     }
     rpc_call_deinit(call);
-    if (!link->control_open) {
+    if (!link->control_open || refused) {
         return;
     }
-    if (known) {
+    link->described = described && link->cluster_id != NULL;
+    if (link->described) {
         link_register(link);
     } else {
         link_complain(link, STATUS_BUSY);
@@ -506,13 +527,15 @@ static void link_register(struct controller_link *link)
     struct broker_registration_request request;
 
     link->registered = false;
-    link->brief = false; /* the next controller may be of a release that knows no brief heartbeats */
+    link->brief = false; /* the next controller needs a load report first */
     link->suspect_count = 0;
-    if (link->cluster_id == NULL) {
+    /* Only before the first registration, so that a change of the active controller takes no further round trip. */
+    if (link->broker_epoch < 0 && !link->described) {
         struct describe_cluster_request ask;
 
         describe_cluster_request_init(&ask);
         ask.endpoint_type = LINK_ENDPOINT_CONTROLLERS;
+        ask.include_self = true;
         link_call_start(link, link_asked_cluster, API_DESCRIBE_CLUSTER, &ask);
         return;
     }

@@ -77,7 +77,7 @@ void known_history_note(struct known_history *history, const struct image *image
     char path[DISK_PATH_MAX];
     char text[TEXT_SIZE];
 
-    /* An image without an id comes from controllers of an earlier release, which check nothing. */
+    /* The first batches of a log may precede its id. */
     if (id == 0 || (id == history->id && restored_offset == history->restored_offset && !history->unsaved)) {
         return;
     }

@@ -6,7 +6,6 @@
 #include "common/base/threshold.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/metadata/compare.h"
-#include "common/metadata/features.h"
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
 #include "common/mirror/mirror.h"
@@ -94,7 +93,6 @@ static void reconcile_config(struct reconciler *reconciler, const struct topic_i
     topic_log_config(reconciler->config, node_config_number(&sources, "producer.id.expiration.ms"),
                      reconciler->log);
     reconciler->log->deletion_paused = node_config_flag(&sources, RESTORE_PAUSE_KEY);
-    reconciler->log->integrity = image_feature(sources.image, STRING(FEATURE_INTEGRITY)) > 0;
     if (plain) {
         reconciler->plain_config = reconciler->config;
         reconciler->plain_log = reconciler->log;
@@ -162,7 +160,7 @@ static struct mirror_role reconcile_mirror(const struct reconciler *reconciler, 
             tier_undeleted_copy_end(image, (struct topic_partition){topic_image_id(reconciler->topic), partition});
         role.producer_ids_end = mirror_low_producer_ids_end(image);
     }
-    /* A promotion by an earlier release has kept the cut's offsets, but not its epoch. */
+    /* Some stored promotions have the cut's offsets, but not its epoch. */
     if ((cut_epoch > 0 || topic->state == MIRROR_PROMOTED) &&
         mirror_partition_find(image, topic->name, partition, &stored) && stored.cut_offset >= 0) {
         role.cut_epoch = cut_epoch > 0 ? cut_epoch : 0;
@@ -498,9 +496,7 @@ static bool compare_more(struct reconciler *reconciler)
         return true;
     }
     if (options->before != NULL &&
-        (image_feature(options->before, STRING(FEATURE_INTEGRITY)) !=
-             image_feature(options->after, STRING(FEATURE_INTEGRITY)) ||
-         image_has_safe_defaults(options->before) != image_has_safe_defaults(options->after))) {
+        image_has_safe_defaults(options->before) != image_has_safe_defaults(options->after)) {
         note_all_configs(reconciler);
     }
     reconciler->comparing = false;

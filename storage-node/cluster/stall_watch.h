@@ -22,9 +22,8 @@ struct stall_watch;
 /* `env` is the watch's own loop. The loops and `disks` are borrowed until stall_watch_destroy; the array is not. */
 struct stall_watch *stall_watch_create(struct env *env, struct env *const *loops, uint32_t loop_count, int32_t node_id,
                                        const struct directory_watch *disks);
-/* Sets the controller to report to; NULL: none. Its address is copied, its credentials are borrowed. A controller of an
- * earlier release would take a report for a heartbeat, so name only one that has asked for a pace. The watch costs
- * nothing until it is first given a controller. */
+/* Sets the controller to report to; NULL: none. Its address is copied, its credentials are borrowed. Name only one
+ * that has asked for a pace. The watch costs nothing until it is first given a controller. */
 void stall_watch_set_controller(struct stall_watch *watch, const struct controller_link_listener *controller,
                                 int64_t broker_epoch);
 /* The only node of a cluster is never asked for a pace, so its watch does not run. These two let the controller still

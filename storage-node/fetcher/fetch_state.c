@@ -341,7 +341,7 @@ static void fetch_state_on_durable(struct partition_wait *wait, enum status stat
 {
     struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, durable);
 
-    if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->fetcher->pipelined) {
+    if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL) {
         fetcher_add_report(follow);
     }
     if (status != STATUS_OK || !fetch_state_has_unsynced_tail(follow)) {
@@ -436,7 +436,7 @@ static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct 
  * a moment without a sync, and one partition must not fill the backlog that stops its directory's fetchers. */
 static bool fetch_state_overlaps(const struct fetch_state *follow, size_t size)
 {
-    return follow->fetcher->pipelined && size > 0 && !follow->partition->held &&
+    return size > 0 && !follow->partition->held &&
            follow->unpersisted < (size_t)follow->fetchers->options.partition_bytes_max &&
            (size >= PIPELINE_BYTES_MIN || follow->fetcher->sync_ns >= PIPELINE_SYNC_MIN_NS);
 }
@@ -731,7 +731,7 @@ bool fetch_state_may_list(const struct fetch_state *follow)
     const struct partition *partition = follow->partition;
 
     return !fetch_state_has_unsynced_tail(follow) ||
-           (follow->fetcher->pipelined && !list_empty(&follow->durable.link) &&
+           (!list_empty(&follow->durable.link) &&
             partition_log_written_end(partition->log) == partition_log_end_offset(partition->log));
 }
 
@@ -794,15 +794,6 @@ void fetch_state_on_disconnect(struct fetch_state *follow)
 {
     if (follow->state == FETCH_STATE_REQUESTED) {
         fetch_state_continue(follow);
-    }
-}
-
-void fetch_state_on_pipelining(struct fetch_state *follow)
-{
-    if (follow->state == FETCH_STATE_PERSISTING && follow->partition->state == PARTITION_ONLINE &&
-        fetch_state_overlaps(follow, follow->unpersisted) && fetch_state_may_list(follow)) {
-        list_remove(&follow->wait.link);
-        fetch_state_persisted(&follow->wait, STATUS_OK);
     }
 }
 

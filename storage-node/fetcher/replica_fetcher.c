@@ -120,7 +120,6 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
     } else if (was == RPC_CHANNEL_CONNECTING) {
         fetcher_connect_failed(fetcher, why);
     }
-    fetcher->pipelined = false;
     fetcher_end_session(fetcher);
     if (fetcher->fetchers->stopping) {
         fetcher_update(fetcher); /* a stopping fetcher is freed once its connection is closed */
@@ -223,20 +222,6 @@ static void fetcher_resume(struct env_message *message)
     fetcher_process(CONTAINER_OF(message, struct fetcher_call, message));
 }
 
-static void fetcher_set_pipelined(struct replica_fetcher *fetcher, bool pipelined)
-{
-    const bool begins = pipelined && !fetcher->pipelined;
-    struct list *link = fetcher->others.next;
-
-    fetcher->pipelined = pipelined;
-    while (begins && link != &fetcher->others) {
-        struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
-
-        link = link->next;
-        fetch_state_on_pipelining(follow);
-    }
-}
-
 static void fetcher_on_response(struct rpc_call *base)
 {
     struct fetcher_call *call = CONTAINER_OF(base, struct fetcher_call, call);
@@ -259,7 +244,6 @@ static void fetcher_on_response(struct rpc_call *base)
         return;
     }
     fetcher->session_id = response->session_id;
-    fetcher_set_pipelined(fetcher, response->pipelined);
     rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_process(call);
 }
@@ -440,7 +424,8 @@ static int32_t fetcher_bytes_max(const struct replica_fetcher *fetcher)
 }
 
 /* How long a new connection may take to list a partition: it may have to wait for the running sync and that of its
- * tail, and for the fetches that list the other partitions. Never 0, which identifies an earlier release. */
+ * tail, and for the fetches that list the other partitions. Never 0, which a leader of the previous release
+ * takes for a follower that does not report it. */
 static int32_t fetcher_reconnect_ms(const struct replica_fetcher *fetcher)
 {
     const uint64_t listing_ns = rpc_client_round_trip_ns(fetcher->channel.client) + FETCHER_LISTING_NS;

@@ -10,8 +10,7 @@
  *
  * The leader returns records once per listing. A listing also acknowledges the records that are durable, as the topic's
  * durability class defines it. Fetching is pipelined: a partition is listed again while its records are being synced,
- * and the end of the sync is reported by an entry that asks for nothing. A leader of an earlier release takes the fetch
- * offset for the acknowledgement, so its followers wait for the sync. Batches are stored exactly as the leader has
+ * and the end of the sync is reported by an entry that asks for nothing. Batches are stored exactly as the leader has
  * them. The empty log of a tiered partition first asks for the producers before its start (earlier_producers.h). */
 #ifndef FETCHER_REPLICA_FETCHER_H
 #define FETCHER_REPLICA_FETCHER_H

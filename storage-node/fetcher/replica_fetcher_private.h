@@ -20,7 +20,7 @@ enum fetch_state_phase {
     FETCH_STATE_LOADING,    /* a worker is opening or truncating the log */
     FETCH_STATE_DUE,        /* to be listed in the next fetch */
     FETCH_STATE_REQUESTED,  /* listed in a fetch; the leader's response is pending */
-    FETCH_STATE_PERSISTING, /* the fetched batches are being written, and synced unless the fetcher is pipelined */
+    FETCH_STATE_PERSISTING, /* the fetched batches are being written, and synced unless the next fetch overlaps that */
     FETCH_STATE_TRUNCATING, /* the log is truncated as soon as none of its writes or syncs is in flight */
     FETCH_STATE_PAUSED      /* until its timer fires, or the backlog of its log directory has room for it */
 };
@@ -80,7 +80,6 @@ struct replica_fetcher {
      * deleted and created again before its last response arrives. A collision only costs a new session. */
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
     bool must_restart;        /* a partition with a pending response has rejoined: the session must be replaced */
-    bool pipelined;           /* the leader accepts a fetch offset beyond the durable end */
     uint64_t sync_ns;         /* a moving average of the time until fetched records are durable */
     uint64_t last_sync_ns;    /* the latest such time, not capped */
     uint32_t generation;      /* counts the sessions; the responses of earlier ones are dropped */
@@ -136,10 +135,8 @@ void fetch_state_update(struct fetch_state *follow);
 void fetch_state_continue(struct fetch_state *follow);
 /* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
-/* The leader on a new connection accepts fetches that overlap a sync: a partition need not wait for its sync. */
-void fetch_state_on_pipelining(struct fetch_state *follow);
-/* False if the log ends with records that are not as durable as its class demands, unless the fetcher is pipelined and
- * will report when they are. To any other leader the fetch offset would acknowledge them. */
+/* False if the log ends with records that are not as durable as its class demands, unless the fetcher will report when
+ * they are. */
 bool fetch_state_may_list(const struct fetch_state *follow);
 /* Whether the next fetch asks for the producers before the log's start, and not for records. */
 bool fetch_state_wants_producers(const struct fetch_state *follow);

@@ -3,7 +3,6 @@
 
 #include "common/base/ids.h"
 #include "common/base/integers.h"
-#include "common/metadata/features.h"
 #include "common/trace/trace.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "storage-node/log/log_damage.h"
@@ -15,16 +14,14 @@ static bool in_progress(const struct fetch_state *follow)
     return follow->takeover.active && follow->takeover.leader_epoch == follow->leader_epoch;
 }
 
-/* Earlier controllers would refuse the election, while this replica held up the high watermark. A mirror truncates on
- * purpose and copies a lost tail again. After its promotion nothing does, so copied records are taken over while the
- * leader is `unconfirmed` (partition_is_confirmed), as it usually is until it commits a record of its own. */
+/* A mirror truncates on purpose and copies a lost tail again. After its promotion nothing does, so copied records are
+ * taken over while the leader is `unconfirmed` (partition_is_confirmed), as it usually is until it commits a record of
+ * its own. */
 static bool is_possible(const struct fetch_state *follow, int64_t cut, bool unconfirmed)
 {
     const struct partition *partition = follow->partition;
-    const struct image *image = follow->fetchers->image;
 
-    return image != NULL && image_feature(image, STRING(FEATURE_INTEGRITY)) > 0 &&
-           partition->set->options.take_over != NULL && cut < partition_log_end_offset(partition->log) &&
+    return partition->set->options.take_over != NULL && cut < partition_log_end_offset(partition->log) &&
            !partition_log_head_is_doubtful(partition->log) && !partition->role.mirror.active &&
            (unconfirmed || partition_log_latest_epoch(partition->log) >= partition->role.mirror.first_own_epoch) &&
            !remote_log_contradicts(partition->role.remote, partition->log);

@@ -30,7 +30,6 @@ struct log_config {
     bool deletion_paused;           /* log.deletion.paused: neither policy is applied */
     bool delivery_headers;          /* delivery.headers.enable: the log keeps a due index (log_due.h) */
     bool tiered;                    /* remote.storage.enable: see earlier_producers.h */
-    bool integrity;                 /* FEATURE_INTEGRITY is finalized: the log creates the files that check others */
     bool preallocate;               /* preallocate */
     double min_cleanable_ratio;     /* min.cleanable.dirty.ratio */
     int64_t min_compaction_lag_ms;  /* min.compaction.lag.ms */

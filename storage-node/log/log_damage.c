@@ -281,7 +281,7 @@ static bool check_record(const struct check_job *job, struct segment *segment)
         segment->aborted.state = TXN_INDEX_DAMAGED;
     }
     if (verify->index_wrong || (job->status == STATUS_END && !segment->aborted.has_check)) {
-        txn_index_save(&log->files, &segment->aborted, log->config.integrity);
+        txn_index_save(&log->files, &segment->aborted, true);
         log_mark_dirty(log, segment->aborted.check_written ? DIRTY_SINCE_OPEN : 0);
     }
     return changed || verify->index_wrong;

@@ -34,33 +34,11 @@ static enum status log_sync_all(struct partition_log *log)
     return status == STATUS_OK ? log_sync_complete(log, true) : status;
 }
 
-/* The marks of the segments go first, because an open concludes from them that the log keeps a start mark. */
-static enum status log_remove_marks(struct partition_log *log)
-{
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < log->segment_count && status == STATUS_OK; i++) {
-        struct segment *segment = log->segments[i];
-
-        if (segment->first_crc != FIRST_CRC_NONE) {
-            status = first_mark_remove(&log->files, segment->base_offset, segment->first_crc);
-            segment->first_crc = FIRST_CRC_NONE;
-            log_mark_dirty(log, DIRTY_NAMES);
-        }
-    }
-    return status == STATUS_OK ? log_remove_start_mark(log) : status;
-}
-
 /* Everything to the files that is still in memory. */
 static enum status log_write_out(struct partition_log *log, bool sync)
 {
     enum status status = partition_log_flush(log);
 
-    if (status == STATUS_OK && !log->config.integrity) {
-        /* An earlier release may run next, and would delete segments without moving the mark. An open cannot decide
-         * that: its metadata may still be from before the feature was finalized. */
-        status = log_remove_marks(log);
-    }
     if (status != STATUS_OK || !partition_log_unsettled(log)) {
         return status;
     }

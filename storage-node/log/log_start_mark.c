@@ -58,7 +58,7 @@ void log_create_start_mark(struct partition_log *log)
     const bool synced =
         log->config.durability != DURABILITY_FSYNC || log->sync.durable_end > first || log->log_end == first;
 
-    if (log->config.integrity && log->integrity.start_mark == OFFSET_NONE && log->made.segment && synced &&
+    if (log->integrity.start_mark == OFFSET_NONE && log->made.segment && synced &&
         (log->segment_count > 1 || first > 0)) {
         (void)!log_set_start_mark(log, first);
     }

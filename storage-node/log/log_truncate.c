@@ -311,7 +311,7 @@ static enum status log_delete_for_restart(struct partition_log *log, int64_t off
     enum status status = STATUS_OK;
     int64_t mark = OFFSET_NONE;
 
-    if (log->config.integrity && (forward || empty)) {
+    if (forward || empty) {
         status = log_set_start_mark(log, forward ? offset : log->log_end);
         status = status == STATUS_OK ? log_sync_names(&log->files) : status;
         mark = log->integrity.start_mark;
@@ -323,7 +323,7 @@ static enum status log_delete_for_restart(struct partition_log *log, int64_t off
     status = status == STATUS_OK ? log_remove_snapshots(log) : status;
     status = status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
     log->integrity.start_mark = mark;
-    return status == STATUS_OK && log->config.integrity ? log_set_start_mark(log, offset) : status;
+    return status == STATUS_OK ? log_set_start_mark(log, offset) : status;
 }
 
 /* A follower whose records have all expired frees a full disk in no other way, so it borrows space like retention. */

@@ -98,7 +98,7 @@ enum status log_write_aborted(struct partition_log *log, int64_t end)
 
     if (status == STATUS_OK && count > 0) {
         status = txn_index_append(&log->files, &log_active(log)->aborted, entries, count);
-        txn_index_save(&log->files, &log_active(log)->aborted, log->config.integrity);
+        txn_index_save(&log->files, &log_active(log)->aborted, true);
         log_mark_dirty(log, DIRTY_NAMES);
     }
     memory_free(entries);
@@ -116,7 +116,7 @@ enum status log_renew_aborted(struct partition_log *log, struct segment *segment
     }
     if (status == STATUS_OK) {
         segment->aborted.state = segment->damage.count > 0 ? TXN_INDEX_PARTIAL : TXN_INDEX_INTACT;
-        txn_index_save(&log->files, &segment->aborted, log->config.integrity || segment->damage.count > 0);
+        txn_index_save(&log->files, &segment->aborted, true);
     }
     if (status == STATUS_OK && segment->aborted.has_check) {
         status = log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_CHECK);

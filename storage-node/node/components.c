@@ -2,7 +2,6 @@
 #include "storage-node/node/components.h"
 
 #include "common/base/memory.h"
-#include "common/metadata/features.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/coordinator/share/share_state_client.h"
 #include "storage-node/coordinator/transaction/marker_sender.h"
@@ -86,11 +85,6 @@ static bool replication_idle(const struct shard *shard)
 
 static void replication_on_image(struct shard *shard)
 {
-    replica_set_enable_wals(&shard->replicas,
-                            image_feature(shard->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_WAL);
-    if (image_feature(shard->image, STRING(FEATURE_INTEGRITY)) > 0) {
-        replica_set_each_wal(&shard->replicas, shared_wal_use_witnesses);
-    }
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         replica_set_note_registered(&shard->replicas);
     }

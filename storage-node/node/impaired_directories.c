@@ -53,7 +53,7 @@ bool shard_follower_is_dispensable(void *context, const struct partition *partit
 {
     const struct shard *shard = context;
     const struct image *image = shard->image;
-    const bool any = image_impaired_count(image) > 0 && node_of_shard(shard)->disks_recorded;
+    const bool any = image_impaired_count(image) > 0;
     const struct topic_image *topic = any ? image_topic_by_id(image, partition->topic->id) : NULL;
     enum directory_state states[METADATA_REPLICAS_MAX];
     struct partition_image row;
@@ -119,10 +119,8 @@ void node_check_own_directories(const struct node *node, const struct image *ima
 
 void node_check_directories(const struct node *node, struct problems *problems)
 {
-    if (node->disks_recorded) {
-        problems_add_directories(problems, node->image);
-    }
-    node_check_own_directories(node, node->disks_recorded ? node->image : NULL, problems);
+    problems_add_directories(problems, node->image);
+    node_check_own_directories(node, node->image, problems);
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         if (directories_failed(node->service.directories, i)) {
             problems_add_offline_directory(problems, node->id,

@@ -73,10 +73,8 @@ void node_heard_controller(void *context, const struct broker_heartbeat_response
     if (node->stall_watch != NULL) {
         stall_watch_set_controller(node->stall_watch, response->pace_ms > 0 ? controller_link_active(link) : NULL,
                                    controller_link_broker_epoch(link));
-        stall_watch_set_fallback(node->stall_watch, response->records_disks ? controller_link_active(link) : NULL,
-                                 controller_link_broker_epoch(link));
+        stall_watch_set_fallback(node->stall_watch, controller_link_active(link), controller_link_broker_epoch(link));
     }
-    atomic_store(&node->disks_recorded, response->records_disks);
     peer_suspects_set(&node->service.suspects, response->suspects, response->suspects_count);
     atomic_store(&node->service.controller_heard_ns, env_now_ns(node->env));
 }

@@ -280,8 +280,6 @@ void node_report_load(void *context, struct broker_heartbeat_request *request)
     const size_t moving = reports->moving.size / LOAD_SIZE;
 
     request->load_sample = reports->number;
-    request->disk_total = reports->disk_total;
-    request->disk_used = reports->disk_used;
     request->directories = (void *)reports->directories.data;
     request->directories_count = (int32_t)(reports->directories.size / DIRECTORY_SIZE);
     request->directories_offset = reports->directories_offset;

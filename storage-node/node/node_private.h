@@ -83,7 +83,6 @@ struct node {
     bool checkpointing;
     _Atomic bool set_aside_listed; /* `strays` includes all that were set aside; any shard clears it */
     int64_t silence_offset;        /* of the last heartbeat response that has prompted the consumers */
-    _Atomic bool disks_recorded;   /* the last controller heard keeps the states of log directories up to date */
     bool restore_judged;   /* missed_restore.c: this process has set aside what has missed the restore */
     uint64_t checkpoints;        /* that were begun */
     uint64_t checkpoint_written; /* the last one that was written to all directories; 0: none yet */

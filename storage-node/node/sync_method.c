@@ -2,7 +2,6 @@
 #include "storage-node/node/sync_method.h"
 
 #include "common/env/disk_estimate.h"
-#include "common/metadata/features.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/space_reserve.h"
@@ -58,14 +57,13 @@ void sync_method_log(struct node *node, size_t directory)
 
     trace_info("sync_method", T_TEXT("path", path), T_TEXT("file_system", file_system->name),
                T_TEXT("method", reason == NULL ? "write_ahead_log" : "each_segment"),
-               T_TEXT("why", reason == NULL ? REASON_USED "; the log is used from metadata.version 33 on" : reason));
+               T_TEXT("why", reason == NULL ? REASON_USED : reason));
 }
 
 void sync_method_report(const struct node *node, struct rpc_request *request)
 {
     const struct directories *directories = node->service.directories;
     const struct describe_cluster_response *response = request->response;
-    const bool upgraded = image_feature(node->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_WAL;
     struct describe_cluster_response_self *self = response->self;
 
     if (response->self_count == 0 || !rpc_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
@@ -82,9 +80,6 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
 
         for (uint32_t j = 0; j < node->service.shard_count; j++) {
             disk_load_add_rates(&node->service.shards[j].replicas.paces[i].load, env_now_ns(node->env), &rates);
-        }
-        if (reason == NULL && !upgraded) {
-            reason = "the log needs metadata.version 33 (millrace upgrade)";
         }
         self->log_dirs[self->log_dirs_count++] = (struct describe_cluster_response_self_log_dirs){
             .path = string_of(directories_path(directories, i)),

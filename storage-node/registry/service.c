@@ -3,7 +3,6 @@
 
 #include "common/base/memory.h"
 #include "common/config/monitoring_config.h"
-#include "common/metadata/features.h"
 #include "common/metadata/log_starts.h"
 #include "common/metadata/restore.h"
 #include "common/metrics/exposition.h"
@@ -23,9 +22,6 @@ static const char *service_read_only_reason(const struct image *image)
 {
     const struct string name = STRING(SCHEMAS_TOPIC);
 
-    if (image_feature(image, STRING(FEATURE_REGISTRY)) < 1) {
-        return "it needs " FEATURE_REGISTRY " 1; upgrade all servers, then run `millrace upgrade`";
-    }
     if (image_topic_by_name(image, name) == NULL) {
         return mirror_link_selecting(image, name).data == NULL
                    ? NULL

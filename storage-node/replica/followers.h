@@ -91,7 +91,6 @@ struct isr_member {
 /* The outcome of an ISR proposal that is not known to be committed. */
 enum isr_result {
     ISR_REFUSED,  /* this proposal will never be committed */
-    ISR_UNCHANGED, /* an earlier release's controller confirms the known ISR without a new partition epoch */
     ISR_UNKNOWN   /* the proposal may have been committed, for example if no response arrived */
 };
 
@@ -129,7 +128,7 @@ struct follower_state {
     const void *source;  /* its fetch session; only compared, never dereferenced */
     int64_t fetch_offset;
     int32_t last_epoch;    /* of the record before that */
-    uint64_t reconnect_ns; /* how long it may need to replace its connection; 0: it runs an earlier release */
+    uint64_t reconnect_ns; /* how long it may need to replace its connection */
     bool unable;           /* it cannot store records now: its disk is full, or its log is damaged */
     bool ineligible;       /* the controllers would refuse it: its node is fenced or shuts down */
     bool takes_over;       /* it keeps records that the leader lacks: fetcher/takeover.h */

@@ -343,7 +343,7 @@ bool partition_has_doomed_tail(const struct partition *partition);
  * discarded. The follower may have been absent until after the next promotion. */
 bool partition_tail_is_discarded(const struct partition *partition, int64_t diverging_offset);
 /* Whether a follower may hold a discarded tail that partition_tail_is_discarded cannot recognize: the leader has
- * deleted the records at the cut, or an earlier release has promoted the topic without storing the cut's epoch. */
+ * deleted the records at the cut, or the stored promotion lacks the cut's epoch. */
 bool partition_tail_may_be_discarded(const struct partition *partition, int64_t diverging_offset, int64_t leader_start);
 /* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
  * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */

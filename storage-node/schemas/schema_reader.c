@@ -4,7 +4,6 @@
 #include "common/base/memory.h"
 #include "common/client/schemas_log.h"
 #include "common/config/monitoring_config.h"
-#include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/rpc/problems.h"
 #include "common/rpc/server/auth/access.h"
@@ -611,8 +610,7 @@ static void check_topic(const struct shard *shard, const struct topic_image *top
                      "them the meaning of records: millrace config set topic " SCHEMAS_TOPIC " cleanup.policy=compact");
     }
     /* A compacted topic cannot be tiered, so a restore would bring back records without their schemas. */
-    if (shard->service->store != NULL && !config.remote_backup && !config.remote_storage_enable &&
-        image_feature(shard->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_TIERING) {
+    if (shard->service->store != NULL && !config.remote_backup && !config.remote_storage_enable) {
         problems_add(problems, PROBLEM_SCHEMAS_NOT_BACKED_UP,
                      SCHEMAS_TOPIC " is not copied to the store, so records could not be decoded after a restore: "
                      "millrace config set topic " SCHEMAS_TOPIC " remote.backup.enable=true");

@@ -3,7 +3,6 @@
 #include "storage-node/server/routes.h"
 
 #include "common/base/attributes.h"
-#include "common/metadata/features.h"
 #include "common/rpc/server/apis/acl_apis.h"
 #include "common/rpc/server/apis/client_quotas.h"
 #include "common/rpc/server/apis/shared_apis.h"
@@ -55,15 +54,10 @@
 
 /* --- access rules; the handlers check the topics that a request names --- */
 
-/* The active controller applies the row's rule, with its current ACLs. A controller of an earlier release would serve
- * the request without any check. No ACL can exist at such a level, so every resource is like the cluster: closed, or
- * open by allow.everyone.if.no.acl.found. */
+/* The active controller applies the row's rule, with its current ACLs. */
 static struct rpc_rule forwarded_access(const struct rpc_request *request)
 {
-    const bool unchecked = image_feature(shard_of_request(request)->image, STRING(FEATURE_METADATA_VERSION)) <
-                           METADATA_VERSION_WITH_ACCESS_CONTROL;
-
-    return unchecked ? rpc_cluster_alter(request) : rpc_for_clients(request);
+    return rpc_for_clients(request);
 }
 
 /* A node carries out a mirror task itself, so no controller authorizes it. */

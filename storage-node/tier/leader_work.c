@@ -276,9 +276,9 @@ static void work_prepare_repair(struct tier_leader *leader)
                                      : partition_log_start_offset(partition->log);
     if (!work->repair.stale && work->revision.local_start != INT64_MAX &&
         !remote_log_has_forgotten_producers(partition->role.remote, partition->log)) {
-        remote_producers_capture(tier->shard, partition, &work->revision.producers);
+        remote_producers_capture(partition, &work->revision.producers);
     } else if (work->repair.stale || work->revision.base.has_producers) {
-        work->repair.finds_producers = remote_producers_are_kept(tier->shard, partition);
+        work->repair.finds_producers = remote_producers_are_kept(partition);
         work->repair.expired_ms = work->revision.now_ms - partition->topic->log.producer_expiry_ms;
     }
 }
@@ -339,7 +339,7 @@ void tier_work_continue(struct tier_leader *leader)
         work_free(leader);
         return;
     }
-    remote_producers_capture(tier->shard, partition, &work->revision.producers);
+    remote_producers_capture(partition, &work->revision.producers);
     for (uint32_t i = 0; i < work->revision.slice_count; i++) {
         throttle_take(&tier->shard->service->upload_throttle, work->revision.slices[i].size, env_now_ns(tier->env));
     }

@@ -1,20 +1,19 @@
 /* See remote_producers.h. */
 #include "storage-node/tier/remote_producers.h"
 
-#include "common/metadata/features.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "storage-node/tier/tier_private.h"
 
-bool remote_producers_are_kept(const struct shard *shard, const struct partition *partition)
+bool remote_producers_are_kept(const struct partition *partition)
 {
     /* A mirror is undeleted as an ordinary topic, whose producers may have the same ids as those of the source. */
-    return image_feature(shard->image, STRING(FEATURE_STORE)) >= 1 && !partition_has_source_producers(partition);
+    return !partition_has_source_producers(partition);
 }
 
-void remote_producers_capture(const struct shard *shard, const struct partition *partition, struct buffer *out)
+void remote_producers_capture(const struct partition *partition, struct buffer *out)
 {
-    if (remote_producers_are_kept(shard, partition) && partition_log_producer_count(partition->log) > 0) {
+    if (remote_producers_are_kept(partition) && partition_log_producer_count(partition->log) > 0) {
         /* Up to the log end, because only the worker learns where the upload ends. */
         partition_log_encode_earlier_producers(partition->log, partition_log_end_offset(partition->log), SIZE_MAX, out);
     }

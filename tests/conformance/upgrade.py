@@ -1,36 +1,28 @@
-"""Rolling upgrades under load, back, and forward again: no record is lost, and whatever the earlier release cannot
-read waits for `millrace upgrade`. They start from the previous release, from 0.6.0 and from release 2. These are built
-from the repository's history, unless MILLRACE_PREVIOUS, MILLRACE_RELEASE_6 and MILLRACE_RELEASE_2 name their
-`millrace`.
-
-If MILLRACE_RELEASE_3 names the `millrace` of release 3, seeks beside its nodes are tested too. Building another
-release would take too long for every run."""
+"""Rolling upgrades from the previous release under load, back, and forward again lose no record, and an older release
+is refused. Both releases are built from the repository's history, unless MILLRACE_PREVIOUS and MILLRACE_TOO_OLD name
+their `millrace`."""
 import fcntl
-import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
 import tempfile
 import threading
-import urllib.parse
 
-from api_client import Api
-from cluster import MILLRACE, UP_SECONDS, wait_until
+import wire
+from cluster import MILLRACE, UP_SECONDS, await_equal, wait_until
 from ports import cluster_port
-from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, ROOT, WATCH, Failure, ServerProcess, Skip, command, expect, expect_in
 
 PREVIOUS_RELEASE = 'e1c686be'  # 0.8.0
-RELEASE_6 = 'fbd4d09c'
+TOO_OLD_RELEASE = 'dbe34466'  # 0.7.0
 QUICK_BUILD = ('-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
-RELEASE_2 = '5edbf29'
 BUILD_SECONDS = 3000
-AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n'
-              'super.users=User:client\n')
-QUOTA = ('quota', 'set', 'user:alice', 'produce=10MiB')
-ACL = ('acl', 'add', 'alice', 'producer', 'topic:orders')
-WAL_FILES = {'.millrace_wal', '.millrace_replay'}
+FORMATS = {'millrace.access.version': 1, 'millrace.integrity.version': 2, 'millrace.registry.version': 1,
+           'millrace.store.version': 3}
+SAFE_DOWNGRADE = 2
 
 
 def compiler_cache_options(source: str) -> list[str]:
@@ -67,7 +59,11 @@ def build_release_alone(commit, cmake_options):
 
 
 def previous_release():
-    return build_release(PREVIOUS_RELEASE, *QUICK_BUILD)
+    return os.environ.get('MILLRACE_PREVIOUS') or build_release(PREVIOUS_RELEASE, *QUICK_BUILD)
+
+
+def too_old_release():
+    return os.environ.get('MILLRACE_TOO_OLD') or build_release(TOO_OLD_RELEASE, *QUICK_BUILD)
 
 
 class LoadedCluster:
@@ -78,7 +74,7 @@ class LoadedCluster:
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith('MILLRACE_')}
         self.producer = None
         self.is_up = False
-        self.first = self.written = 0
+        self.written = 0
         self.stopping = threading.Event()
         self.feeder = threading.Thread(target=self.feed, daemon=True)
 
@@ -130,8 +126,8 @@ class LoadedCluster:
         self.producer.stdin.close()
         expect('the exit code of the producer', 0, self.producer.wait(HANG_SECONDS))
         read = sorted(int(line) for line in self.run('consume', 'orders', '--exit').split())
-        if read != list(range(self.first, self.written)):
-            raise Failure(f'{self.written - self.first} records were acknowledged; {len(read)} were read, '
+        if read != list(range(self.written)):
+            raise Failure(f'{self.written} records were acknowledged; {len(read)} were read, '
                           f'{len(set(read))} of them distinct')
 
     def stop(self):
@@ -149,15 +145,12 @@ class FromPrevious(LoadedCluster):
     STEPS = ('start', 'there_and_back', 'mixed_releases', 'nothing_is_lost')
     previous = None
 
-    def find_release(self):
-        return os.environ.get('MILLRACE_PREVIOUS') or previous_release()
-
     def roll(self, program):
         for number in (101, 102, 103, 1, 2, 3):
             self.restart('controller' if number > 100 else 'node', number, program)
 
     def start(self):
-        self.previous = self.find_release()
+        self.previous = previous_release()
         self.up(self.previous, '--secure', '--tiered')
         self.run('topic', 'create', 'saved', '-p', '1', '-c', 'remote.backup.enable=true', program=self.previous)
         self.run('produce', 'saved', input='backed up\n', program=self.previous)
@@ -194,156 +187,102 @@ class FromPrevious(LoadedCluster):
         expect('the restored record', 'backed up', self.run('consume', 'restored', '--exit').strip())
 
 
-class FromRelease6(FromPrevious):
-    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'nothing_is_lost')
-    FEATURES = ('millrace.store.version', 'millrace.defaults.version')
-    NEW = (('topic', 'restore', 'saved', '--before', 'now', '--as', 'restored'),)
+class FromOldLevels(FromPrevious):
+    """A cluster of the previous release that has never run `millrace upgrade` since 0.4.0, which lacked FORMATS."""
+    STEPS = ('start', 'there_and_back', 'the_formats_are_raised', 'nothing_is_lost')
 
-    def find_release(self):
-        return os.environ.get('MILLRACE_RELEASE_6') or build_release(RELEASE_6, *QUICK_BUILD)
-
-    def mixed_releases(self):
-        for role, number in (('node', 2), ('node', 3), ('controller', 101), ('controller', 102), ('controller', 103)):
-            self.restart(role, number)
-        rows = json.loads(self.run('upgrade', '--dry-run', '-o', 'json'))['features']
-        expect('the features that are held back', {name: ['node 1'] for name in self.FEATURES},
-               {row['name']: row['held_back_by'] for row in rows if row['held_back_by']})
-        expect_in('millrace upgrade', 'the upgrade is incomplete', self.refusal('upgrade'))
-        self.restart('node', 1)
-
-    def new_records_wait(self):
-        for words in self.NEW:
-            expect_in(words[-1], 'millrace upgrade', self.refusal(*words))
-        self.run('upgrade')
-        for words in self.NEW:
-            self.run(*words)
-        self.restart_all()
-        expect('the restored record', 'backed up', self.run('consume', 'restored', '--exit').strip())
-
-
-class FromRelease2(LoadedCluster):
-    STEPS = ('start', 'there_and_back', 'mixed_releases', 'new_records_wait', 'voters_change', 'nothing_is_lost')
-    previous = None
-
-    def wal_files(self):
-        """For each node, the kinds of the write-ahead log's files that it has."""
-        return [{kind for kind in WAL_FILES if glob.glob(os.path.join(node, '**', kind + '.*'), recursive=True)}
-                for node in glob.glob(os.path.join(self.home, '.local', 'data', 'node-*'))]
-
-    def expect_no_wal(self):
-        expect('files of the write-ahead log before millrace upgrade', [set()] * 3, self.wal_files())
-
-    def level_stays(self, earlier):
-        features = {row['name']: row for row in json.loads(self.run('upgrade', '--dry-run', '-o', 'json'))['features']}
-        for name in ('metadata.version', 'share.version'):  # Release 2 does not know the second.
-            expect(f'the servers that hold {name} back', [earlier], features[name]['held_back_by'])
-        expect_in('millrace upgrade beside release 2', 'the upgrade is incomplete', self.refusal('upgrade'))
-        expect_in('the levels', 'metadata.version 31 31', ' '.join(self.run('upgrade', '--dry-run').split()))
-        self.refusal(*QUOTA, '--timeout', '5')
-        self.expect_no_wal()
+    def levels(self):
+        rows = json.loads(self.run('upgrade', '--dry-run', '-o', 'json', program=self.previous))['features']
+        return {row['name']: row['level'] for row in rows if row['name'] in FORMATS}
 
     def start(self):
-        self.previous = os.environ.get('MILLRACE_RELEASE_2') or build_release(RELEASE_2)
-        self.up(self.previous, '--secure')
-        self.run('user', 'create', 'alice', program=self.previous, input='secret\n')
+        self.previous = previous_release()
+        self.up(self.previous)
+        with open(os.path.join(self.home, '.local', 'profile'), encoding='utf-8') as file:
+            node = re.search(r'(?m)^bootstrap=([^,\n]*)', file.read())[1]
+        with wire.Connection(node) as connection:
+            connection.ask('UpdateFeatures', 1, timeout_ms=HANG_SECONDS * 1000, feature_updates=[
+                {'feature': name, 'max_version_level': 0, 'upgrade_type': SAFE_DOWNGRADE} for name in FORMATS])
+        await_equal('the lowered levels', dict.fromkeys(FORMATS, 0), self.levels)
+        self.restart_all(self.previous)
         self.begin_load()
 
-    def there_and_back(self):
-        self.restart_all()
-        self.run('topic', 'create', 'between')
-        self.run_until_done('quorum', 'transfer')
-        expect_in('a backup by a client', 'members only', self.refusal('quorum', 'backup', 'metadata.backup'))
-        with open(os.path.join(self.home, '.local', 'node-1.properties'), encoding='utf-8') as file:
-            password = re.search(r'username="member" password="([^"]+)"', file.read())[1]
-        self.run('quorum', 'backup', 'metadata.backup', '-X', 'sasl.username=member', '-X', f'sasl.password={password}')
-        expect_in('quorum remove', 'millrace upgrade', self.refusal('quorum', 'remove', '103', '--yes'))
-        self.restart_all(self.previous)
-        self.run('topic', 'delete', 'between', '--yes', program=self.previous)
-
-    def mixed_releases(self):
-        for number in (101, 102):
-            self.restart('controller', number)
-        for number in (1, 2, 3):
-            self.restart('node', number)
-            self.refusal(*QUOTA, '--timeout', '5')
-        # This also leaves the leadership with an upgraded controller.
-        self.run('dev', 'kill', 'controller', '103')
-        self.run_until_done('topic', 'create', 'meanwhile', '--if-not-exists')
-        self.restart('controller', 103, self.previous)
-        self.level_stays('controller 103')
-        # Release 2 must be able to replay all that the upgraded controllers have written so far.
-        self.restart('node', 1, self.previous)
-        self.restart('controller', 103)
-        self.level_stays('node 1')
-        self.restart('node', 1)
-
-    def new_records_wait(self):
-        for path in glob.glob(os.path.join(self.home, '.local', '*-[0-9]*.properties')):
-            with open(path, 'a', encoding='utf-8') as file:
-                file.write(AUTHORIZER)
-        self.restart_all()
-        for words in (QUOTA, ACL, ('mirror', 'add', 'old', 'payments')):
-            expect_in(words[0], 'millrace upgrade', self.refusal(*words))
-        self.expect_no_wal()
+    def the_formats_are_raised(self):
+        expect('the levels without millrace upgrade', FORMATS, self.levels())
+        self.roll(MILLRACE)
         self.run('upgrade')
-        wait_until('write-ahead logs on all nodes', HANG_SECONDS, lambda: self.wal_files() == [WAL_FILES] * 3)
-        for words in (QUOTA, ACL):
-            self.run(*words)
-        self.run_until_done('produce', 'orders', '-X', 'sasl.username=alice', '-X', 'sasl.password=secret',
-                            input='-1\n')
-        self.first = -1
-
-    def voters_change(self):
-        self.run('dev', 'add', 'controller')
-        self.run('quorum', 'remove', '101', '--yes')
-        self.run('dev', 'kill', 'controller', '101')
-        self.run('quorum', 'transfer', '104')
-        self.run_until_done('topic', 'create', 'afterwards', '--if-not-exists')
 
 
-def seeks_wait_for_the_nodes_of_release_3(previous):
-    cluster = LoadedCluster()
-    seek = ('queue', 'seek', 'jobs', '--to', '2', '--yes')
+class BesideTooOld(LoadedCluster):
+    """`dev restart` does not wait for a server that is refused, so these steps start the programs themselves."""
 
-    def console_refuses():
-        api.refuses(400, 'POLICY_VIOLATION', 'POST', '/group/offsets', {'to': 'offset', 'value': 2, 'apply': True},
-                    id='jobs')
+    def start_apart(self, program, role, number):
+        self.run('dev', 'kill', role, str(number))
+        log = os.path.join(self.home, f'{role}-{number}-apart.log')
+        with open(log, 'w', encoding='utf-8') as output:
+            return log, ServerProcess([f'{program}-{role}', '--config', f'.local/{role}-{number}.properties'],
+                                      cwd=self.home, stdout=output, stderr=output)
 
-    try:
-        cluster.up(previous, '--controllers', '1')
-        for name, second in (('jobs', ('--delay', '1h')), ('plain', ())):
-            cluster.run('queue', 'create', name, '--partitions', '1', program=previous)
-            for options in ((), second, (), ()):
-                cluster.run('produce', name, *options, input='job\n', program=previous)
-            cluster.run('consume', name, '--queue', '--count', '3', program=previous)
-        cluster.restart('controller', 101)
-        api = Api(urllib.parse.urlsplit(json.loads(cluster.run('dev', 'up', '-o', 'json'))['console']).port)
-        for number in (1, 2, 3):
-            expect_in('a seek by the command', 'runs an earlier release', cluster.refusal(*seek))
-            console_refuses()
-            cluster.run('queue', 'seek', 'plain', '--to', '2', '--yes')
-            if number < 3:
-                cluster.restart('node', number)
-        # The group coordinator is now an upgraded node, and only it knows the release of node 3.
-        cluster.run('dev', 'kill', 'node', '3')
-        cluster.run_until_done('queue', 'seek', 'plain', '--to', '1', '--yes')
-        wait_until('a refusal beside a fenced node', HANG_SECONDS,
-                   lambda: 'node 3 runs an earlier release' in cluster.refusal(*seek))
-        expect_in('a client without the rule', 'POLICY_VIOLATION', cluster.refusal(*seek, program=previous))
-        cluster.restart('node', 3)
-        cluster.run(*seek)
-        wait_until('the scheduled record', HANG_SECONDS,
-                   lambda: api.get('/queue', id='jobs')['counts']['scheduled'] == 1)
-    finally:
-        cluster.stop()
+    def await_refusal(self, server):
+        wait_until(f'the refusal of {server}', HANG_SECONDS,
+                   lambda: f'{server} runs release 0.7.0, and is refused' in self.problems())
+        self.run_until_done('topic', 'create', 'meanwhile', '--if-not-exists', '--replicas', '2')
+
+
+class TooOldServers(BesideTooOld):
+    STEPS = ('start', 'a_node_is_refused', 'a_controller_is_refused', 'nothing_is_lost')
+
+    def start(self):
+        self.up(previous_release())  # whose files and levels the older release can read
+        self.restart_all()
+        self.begin_load()
+
+    def is_refused(self, role, number):
+        _, process = self.start_apart(too_old_release(), role, number)
+        with process:
+            self.await_refusal(f'{role} {number}')
+            process.stop()
+        self.restart(role, number)
+
+    def a_node_is_refused(self):
+        self.is_refused('node', 3)
+
+    def a_controller_is_refused(self):
+        self.is_refused('controller', 103)
+
+
+class UpgradedTooFar(BesideTooOld):
+    STEPS = ('start', 'a_controller_stays_apart', 'a_node_exits', 'a_stop_and_a_start_succeed')
+
+    def start(self):
+        self.up(too_old_release())
+        self.begin_load()
+
+    def a_controller_stays_apart(self):
+        log, process = self.start_apart(MILLRACE, 'controller', 103)
+        with process:
+            wait_until('the refusal', HANG_SECONDS, lambda: 'server_too_old' in pathlib.Path(log).read_text())
+            self.run_until_done('topic', 'create', 'meanwhile', '--if-not-exists')
+            process.stop()
+        self.restart('controller', 103, too_old_release())
+
+    def a_node_exits(self):
+        with WATCH.allow_error_exits():
+            log, process = self.start_apart(MILLRACE, 'node', 3)
+            with process:
+                expect('the exit code', 1, process.wait(HANG_SECONDS))
+        expect_in('its log', 'the controllers run release 0.7.0, which is too old', pathlib.Path(log).read_text())
+        self.restart('node', 3, too_old_release())
+
+    def a_stop_and_a_start_succeed(self):
+        self.run('dev', 'down', program=too_old_release())
+        self.run('dev', 'up')
+        self.nothing_is_lost()
 
 
 def run(suite):
-    if os.environ.get('MILLRACE_RELEASE_3'):
-        suite.test('seeks wait for the nodes of release 3',
-                   lambda: seeks_wait_for_the_nodes_of_release_3(os.environ['MILLRACE_RELEASE_3']))
-    for title, kind in (('from the previous release', FromPrevious), ('from 0.6.0', FromRelease6),
-                        ('from release 2', FromRelease2)):
+    for title, kind in (('from the previous release', FromPrevious), ('from old levels', FromOldLevels),
+                        ('servers that are too old', TooOldServers), ('upgraded too far', UpgradedTooFar)):
         upgrade = kind()
         try:
             for step in kind.STEPS:

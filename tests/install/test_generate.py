@@ -108,7 +108,6 @@ class Generate(unittest.TestCase):
         for path in self.hosts.glob("*/*.properties"):
             self.assertIn("cluster.name=eu.west\n", path.read_text())
             path.write_text(path.read_text().replace("cluster.name=eu.west\n", ""))
-        # The servers of this folder may run 0.6.0, which refuses the key.
         self.generate("d.example:r1 --dir cluster --name other")
         self.assertEqual([name for name, text in self.files().items() if "cluster.name" in text], [])
 

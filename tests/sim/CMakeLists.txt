@@ -31,6 +31,8 @@ millrace_test(test_sim_deletions SOURCES tests/test_sim_deletions.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_problems SOURCES tests/test_sim_problems.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_migration SOURCES tests/test_sim_migration.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 foreach(name address_delay growth machines)
     millrace_test(test_sim_${name} SOURCES tests/placement/test_sim_${name}.c
         LINK test_fixtures sim_cluster kafka_client sim LABEL sim)

@@ -51,7 +51,7 @@ struct acl_settings cluster_acls_in_force(const struct acl_settings *own, const 
     return cluster;
 }
 
-/* Nodes of this release report this key even if their file lacks it. */
+/* Nodes report this key even if their file lacks it. */
 static bool reports_acl_settings(const struct image *image, int32_t node)
 {
     return reported_value(image, node, REPORTED_ALLOW_IF_NO_ACL).data != NULL;

@@ -20,7 +20,8 @@
  * level for a promise. */
 struct feature_support {
     const char *name;
-    int16_t level_min; /* 0: it may be without */
+    int16_t level_min;   /* of the data that it opens; 0: it may be without */
+    int16_t level_floor; /* the controller raises a lower level to this one, and refuses to go below it */
     int16_t level_max;
 };
 

@@ -4,7 +4,6 @@
 #include "common/base/attributes.h"
 #include "common/config/cluster/share_config.h"
 #include "common/config/config.h"
-#include "common/metadata/features.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_name.h"
 
@@ -122,8 +121,8 @@ const struct group_config_definition *group_config_find(struct string name)
     return NULL;
 }
 
-struct string group_config_passed_limit(const struct config *config, const struct image *image, struct string name,
-                                        struct string value, struct arena *arena)
+struct string group_config_passed_limit(const struct config *config, struct string name, struct string value,
+                                        struct arena *arena)
 {
     const struct group_config_definition *row = group_config_find(name);
     struct config_problem problem;
@@ -137,11 +136,6 @@ struct string group_config_passed_limit(const struct config *config, const struc
     }
     if (row->max_key != NULL && parsed.integer > config_int32(config, row->max_key)) {
         return arena_format(arena, "%s must be less than or equal to %s", row->definition.name, row->max_key);
-    }
-    /* Nodes of release 0.5.0 would shorten the lock to their default limit without a word. */
-    if (string_is(name, "share.record.lock.duration.ms") && parsed.integer > 60000 &&
-        !config_is_given(config, row->max_key) && image_feature(image, STRING(FEATURE_ACCESS)) < 1) {
-        return STRING("A lock of more than a minute needs " FEATURE_ACCESS " 1: run millrace upgrade.");
     }
     return STRING_NULL;
 }

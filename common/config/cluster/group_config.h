@@ -35,7 +35,7 @@ struct image;
 
 /* Kafka's sentence, in `arena`, if `value` for the group config `name` is beyond a limit in the node's `config`. Null
  * otherwise, also if it is no such config or no value for it. */
-struct string group_config_passed_limit(const struct config *config, const struct image *image, struct string name,
-                                        struct string value, struct arena *arena);
+struct string group_config_passed_limit(const struct config *config, struct string name, struct string value,
+                                        struct arena *arena);
 
 #endif

@@ -21,7 +21,7 @@
 #define REPORTED_SHARE_MIN_ISR "share.coordinator.state.topic.min.isr"
 #define REPORTED_AUTHORIZER "authorizer.class.name"
 #define REPORTED_SUPER_USERS "super.users"
-/* Reported even if the file lacks it, which tells a node without an authorizer from one of an earlier release. */
+/* Reported even if the file lacks it, which tells a node without an authorizer from one that has not reported. */
 #define REPORTED_ALLOW_IF_NO_ACL "allow.everyone.if.no.acl.found"
 #define REPORTED_BACKUP "log.remote.backup.enable"
 #define REPORTED_FACTOR "default.replication.factor"
@@ -33,7 +33,7 @@
 #define REPORTED_KEY_COUNT 18
 extern const char *const reported_keys[REPORTED_KEY_COUNT];
 
-/* Set for a node that reports, even if its file has none of the keys. Nodes of earlier releases do not report. */
+/* Set for a node that reports, even if its file has none of the keys. Stored registrations may lack it. */
 #define REPORTED_PRESENT "reported"
 /* Its value if the report covers REPORTED_RETENTION_KEYS; the cluster has it once their agreed values are recorded. */
 #define REPORTED_WITH_RETENTION "retention"

@@ -6,7 +6,6 @@
 #include "common/config/cluster/agreed_retention.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/safe_defaults.h"
-#include "common/metadata/features.h"
 #include "common/metadata/topic_name.h"
 
 #include <inttypes.h>
@@ -493,10 +492,7 @@ static const char *schema_validation_obstacle(const struct topic_config_sources 
     if (topic_name_internal(sources->topic) || string_is(sources->topic, "_schemas")) {
         return "is not for internal topics or for _schemas, whose records have no schema ids";
     }
-    /* A node of an earlier release would ignore the config, and accept every record. */
-    return image_feature(sources->image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_SCHEMA_VALIDATION
-               ? "needs metadata.version 36; upgrade all servers, then run `millrace upgrade`"
-               : NULL;
+    return NULL;
 }
 
 bool topic_is_managed_by_registry(const struct image *image, struct string topic)
@@ -511,9 +507,6 @@ const char *topic_config_registry_obstacle(const struct topic_config_sources *so
 
     if (!string_is(sources->topic, "_schemas") || (topic != NULL && topic_image_partition_count(topic) != 1)) {
         return "the topic _schemas, with one partition";
-    }
-    if (image_feature(sources->image, STRING(FEATURE_REGISTRY)) < 1) {
-        return FEATURE_REGISTRY " 1; upgrade all servers, then run `millrace upgrade`";
     }
     return string_is(topic_value(sources, STRING("cleanup.policy")), "compact") &&
                    string_is(topic_value(sources, STRING("durability")), "fsync") &&

@@ -364,7 +364,7 @@ static void rpc_client_start(struct rpc_client *client, struct rpc_call *call, i
     if (!call->unanswered) {
         list_append(&client->pending, &call->link);
     }
-    call->enveloped = call->sender != NULL && rpc_client_version(client, API_ENVELOPE, 0) == 0;
+    call->enveloped = call->sender != NULL;
     rpc_client_transmit(client, call, request);
 }
 

@@ -60,6 +60,13 @@ void rpc_usage_set_software(const struct rpc_request *request, struct string nam
     format_marked(usage->software_version, sizeof(usage->software_version), "%.*s", STRING_ARGS(version));
 }
 
+struct string rpc_usage_millrace_version(const struct rpc_request *request)
+{
+    const struct rpc_usage *usage = &request->connection->usage;
+
+    return string_is(string_of(usage->software_name), "millrace") ? string_of(usage->software_version) : STRING_NULL;
+}
+
 static struct string copy_listed(struct arena *arena, struct string text)
 {
     char shortened[LISTED_TEXT_MAX + 1];

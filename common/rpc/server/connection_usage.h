@@ -47,5 +47,7 @@ void rpc_usage_set_client_id(const struct rpc_request *request);
 /* It leaves the pipeline. */
 void rpc_usage_end(const struct rpc_request *request, size_t bytes_out);
 void rpc_usage_set_software(const struct rpc_request *request, struct string name, struct string version);
+/* The version that the request's connection has named, borrowed from it. Null if the peer is no program of ours. */
+struct string rpc_usage_millrace_version(const struct rpc_request *request);
 
 #endif

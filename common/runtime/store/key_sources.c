@@ -58,7 +58,7 @@ static enum status fetch_from_file(const struct s3_key_source *source, struct st
     struct buffer text = {0};
     enum status status = source_read_file(source, call, &text);
 
-    /* AWS_PROFILE may be meant for other programs, and earlier releases ignore it. */
+    /* AWS_PROFILE may be meant for other programs. */
     if (status == STATUS_OK && !s3_keys_from_file(keys, buffer_bytes(&text), profile) &&
         !s3_keys_from_file(keys, buffer_bytes(&text), "default")) {
         status = store_fail(call, STATUS_DENIED, "%s: expected the lines aws_access_key_id=ID and "

@@ -47,8 +47,7 @@ void queue_release_letters(struct request *request, const struct letters_claim *
  * in the request's arena and not measured. NULL if the request has failed. */
 struct lag_position *group_positions(struct request *request, struct named_group *group, size_t *count);
 /* Asks the leaders how many unfinished records a share group would drop by the plans for its sorted positions, and sets
- * `skipped` in the plans for which they tell. Fails the request if
- * common/metadata/seek_guard.h refuses the reset. */
+ * `skipped` in the plans for which they tell. */
 void queue_preview_reset(struct request *request, const struct named_group *group, const struct lag_position *positions,
                          struct reset_plan *plans, size_t count, bool drop_scheduled);
 

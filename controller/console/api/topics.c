@@ -72,7 +72,7 @@ static void write_topic_tiering(struct request *request, const struct topic_imag
         tier_undelete_ms(sources.image, sources.topic, topic_config_undelete_ms(&sources)));
     json_member_string(request->json, "upload_problem",
                        shown ? tier_uploads_problem(sample->tier, 1, request->arena) : STRING_NULL);
-    if (tier_has_copies(sources.image, topic) && tier_has_earlier_copies(sources.image)) {
+    if (tier_has_copies(sources.image, topic)) {
         const int64_t retention_ms = topic_config_backup_retention_ms(&sources);
         const struct tier_backup_status backup =
             tier_backup_status_of(sources.image, topic, retention_ms, request->arena);

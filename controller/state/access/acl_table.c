@@ -3,7 +3,6 @@
 
 #include "common/base/endian.h"
 #include "common/base/prng.h"
-#include "controller/state/feature_table.h"
 #include "controller/state/repeats.h"
 
 #include "wire/create_acls.h"
@@ -60,7 +59,6 @@ void acl_table_create(const struct decision *decision, const struct create_acls_
                       struct create_acls_response *response)
 {
     const struct acl_set *set = image_acls(decision->image);
-    const char *unsupported = feature_table_refuses_access_control(decision->image);
     const enum repeat *repeats = find_repeats(request, decision->arena);
     size_t count = acl_set_count(set);
     struct prng prng;
@@ -72,9 +70,7 @@ void acl_table_create(const struct decision *decision, const struct create_acls_
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct stored_acl stored = {.acl = acl_of(&request->creations[i])};
 
-        if (unsupported != NULL) {
-            response->results[i] = created(ERROR_UNSUPPORTED_VERSION, unsupported);
-        } else if (acl_problem(&stored.acl) != NULL) {
+        if (acl_problem(&stored.acl) != NULL) {
             response->results[i] = created(ERROR_INVALID_REQUEST, acl_problem(&stored.acl));
         } else if (acl_set_has(set, &stored.acl)) {
             response->results[i] = created(ERROR_NONE, NULL);

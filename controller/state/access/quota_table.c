@@ -3,7 +3,6 @@
 
 #include "common/acl/ip_address.h"
 #include "common/metadata/quotas.h"
-#include "controller/state/feature_table.h"
 #include "controller/state/repeats.h"
 
 #include "wire/alter_client_quotas.h"
@@ -181,7 +180,6 @@ static void begin_row(const struct alter_client_quotas_request_entries *entry, s
 void quota_table_alter(const struct decision *decision, const struct alter_client_quotas_request *request,
                        struct alter_client_quotas_response *response)
 {
-    const char *unsupported = feature_table_refuses_access_control(decision->image);
     const size_t count = (size_t)request->entries_count;
     struct change *changes = arena_need(decision->arena, count, sizeof(*changes));
     struct bytes *keys = arena_need(decision->arena, count, sizeof(*keys));
@@ -204,9 +202,7 @@ void quota_table_alter(const struct decision *decision, const struct alter_clien
         struct alter_client_quotas_response_entries *row = &response->entries[i];
 
         begin_row(&request->entries[i], decision->arena, row);
-        if (unsupported != NULL) {
-            fail(row, ERROR_UNSUPPORTED_VERSION, unsupported);
-        } else if (changes[i].problem != NULL) {
+        if (changes[i].problem != NULL) {
             fail(row, ERROR_INVALID_REQUEST, changes[i].problem);
         } else if (repeats[i] != REPEAT_NONE) {
             fail(row, ERROR_INVALID_REQUEST, "The request contains this entity more than once.");

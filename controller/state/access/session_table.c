@@ -1,7 +1,6 @@
 /* See session_table.h. */
 #include "controller/state/access/session_table.h"
 
-#include "common/metadata/features.h"
 #include "common/metadata/logins.h"
 
 struct session_count {
@@ -34,9 +33,6 @@ enum kafka_error session_table_store(const struct decision *decision, struct str
     if (value.size == 0) {
         set_session(decision, id, STRING_NULL);
         return ERROR_NONE;
-    }
-    if (image_feature(image, STRING(FEATURE_ACCESS)) < 1) {
-        return ERROR_UNSUPPORTED_VERSION;
     }
     for (size_t i = 0; i < image_config_count(image, CONSOLE_SESSIONS_TYPE, CONSOLE_SESSIONS_RESOURCE); i++) {
         const struct config_image entry = image_config_at(image, CONSOLE_SESSIONS_TYPE, CONSOLE_SESSIONS_RESOURCE, i);

@@ -7,7 +7,6 @@
 #include "common/metadata/tokens.h"
 #include "common/sasl/membership.h"
 #include "common/sasl/token.h"
-#include "controller/state/feature_table.h"
 
 #include "wire/create_delegation_token.h"
 #include "wire/expire_delegation_token.h"
@@ -192,9 +191,7 @@ void token_table_create(const struct decision *decision, struct string requester
     struct delegation_token_record token = {.owner = requester, .requester = requester};
 
     create_delegation_token_response_init(response);
-    if (feature_table_refuses_access_control(decision->image) != NULL) {
-        response->error_code = ERROR_UNSUPPORTED_VERSION;
-    } else if (by_credential && !is_user(decision->image, token_principal_name(requester))) {
+    if (by_credential && !is_user(decision->image, token_principal_name(requester))) {
         response->error_code = ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     } else {
         response->error_code = check_principals(request);
@@ -241,10 +238,6 @@ static const struct delegation_token_record *find(const struct decision *decisio
 {
     const struct delegation_token_record *token = NULL;
 
-    if (feature_table_refuses_access_control(decision->image) != NULL) {
-        *error = ERROR_UNSUPPORTED_VERSION;
-        return NULL;
-    }
     if (hmac.size == TOKEN_HMAC_SIZE) {
         token = search(decision, hmac, sender, true);
         token = token != NULL ? token : search(decision, hmac, sender, false);

@@ -70,10 +70,6 @@ static void check(const struct alteration *alteration, const struct change *chan
         refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("Username is too long or contains a NUL byte"));
     } else if (!mechanism_known(change->mechanism)) {
         refuse(result, ERROR_UNSUPPORTED_SASL_MECHANISM, STRING("Unknown SCRAM mechanism"));
-    } else if (image_feature(image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_USERS) {
-        refuse(result, ERROR_UNSUPPORTED_VERSION,
-               STRING("SCRAM credentials require that all servers run this version "
-                      "and metadata.version is raised to 31."));
     } else if (change->wanted != NULL) {
         check_upsertion(change);
     } else if (image_credential(image, change->name, change->mechanism) == NULL) {

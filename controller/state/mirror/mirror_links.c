@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* A command of an earlier release does not name the topics that exist. Those that the link finds so soon do. */
+/* A request need not name the topics that exist. Those that the link finds so soon then count as existing. */
 #define FIRST_MIRRORS_MS 60000
 #define CLUSTER_ID_MAX 255
 #define GROUP_PATTERN_MAX 255

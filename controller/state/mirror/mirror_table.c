@@ -2,7 +2,6 @@
 #include "controller/state/mirror/mirror_decision.h"
 
 #include "common/batch/record_batch.h"
-#include "common/metadata/features.h"
 
 #include "wire/incremental_alter_configs.h"
 
@@ -143,10 +142,6 @@ static struct mirror_change_result judge_mirror_request(const struct decision *d
     result.error_message = decision_denial(decision, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     if (result.error_message.data != NULL) {
         result.error_code = ERROR_CLUSTER_AUTHORIZATION_FAILED;
-    } else if (image_feature(decision->image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_MIRRORS) {
-        result.error_code = ERROR_UNSUPPORTED_VERSION;
-        result.error_message =
-            STRING("Mirroring needs metadata.version 35. Upgrade all servers, then run `millrace upgrade`.");
     } else if (request->resources_count > 0 || request->mirror_task_count > 0) {
         result.error_code = ERROR_INVALID_REQUEST;
         result.error_message = STRING("Send changes of mirrors in a request of their own, and tasks to a node.");
@@ -278,18 +273,6 @@ void mirror_table_topic_deleted(const struct decision *decision, struct string t
         mirror_link_store(decision->records, decision->image, &link);
     }
     arena_deinit(&arena);
-}
-
-void mirror_table_forget_promoted(const struct decision *decision)
-{
-    static const enum config_resource types[] = {CONFIG_MIRROR_TOPIC, CONFIG_MIRROR_PARTITION};
-
-    for (size_t i = 0; i < ARRAY_COUNT(types); i++) {
-        for (size_t j = 0; j < image_config_resource_count(decision->image, types[i]); j++) {
-            mirror_resource_erase(decision->records, decision->image, types[i],
-                                  image_config_resource_at(decision->image, types[i], j));
-        }
-    }
 }
 
 void mirror_table_pause_all(const struct decision *decision)

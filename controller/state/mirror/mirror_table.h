@@ -21,8 +21,6 @@ struct string mirror_table_refusal(const struct decision *decision, struct strin
 int32_t mirror_table_first_epoch(const struct decision *decision, struct string topic);
 /* Call when a topic is deleted: if its link would create it again, adds the record that excludes the name. */
 void mirror_table_topic_deleted(const struct decision *decision, struct string topic);
-/* Call when metadata.version falls below the level of mirrors, which needs that no link exists. */
-void mirror_table_forget_promoted(const struct decision *decision);
 /* For a restore: pauses all mirrors, because the lost history may have promoted them. */
 void mirror_table_pause_all(const struct decision *decision);
 

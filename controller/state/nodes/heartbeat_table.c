@@ -222,7 +222,7 @@ static uint64_t row_silence_ns(const struct heartbeat_table *table, const struct
     return table->contact_ns - (heard_ns > table->listening_ns ? heard_ns : table->listening_ns);
 }
 
-/* A node of an earlier release keeps no pace, so only its session timeout applies. A node that this controller has
+/* A node may keep no pace, and then only its session timeout applies. A node that this controller has
  * never heard may be one; its witnesses then get answers to their probes. */
 static bool row_is_suspect(const struct heartbeat_table *table, const struct heartbeat *row)
 {
@@ -281,12 +281,6 @@ static bool row_misses(const struct heartbeat *row, int32_t broker_id)
     return bsearch(&broker_id, row->missed, (size_t)row->missed_count, sizeof(broker_id), compare_ids) != NULL;
 }
 
-/* A node of an earlier release rejects a response with longer lists than it knows. */
-static int32_t count_for(const struct broker_heartbeat_request *request, int32_t count)
-{
-    return request->suspects_max > 0 && request->suspects_max < count ? request->suspects_max : count;
-}
-
 /* Whether every witness reports the node as silent. A witness that does not probe never does. */
 static bool witnesses_miss(const struct heartbeat_table *table, const struct image *image, int32_t broker_id)
 {
@@ -312,9 +306,9 @@ bool heartbeat_table_witness(struct heartbeat_table *table, const struct image *
         return false;
     }
     response->suspects = arena_need(arena, HEARTBEAT_SUSPECTS_MAX, sizeof(*response->suspects));
-    response->suspects_count = count_for(request, table_suspects(table, image, response->suspects));
+    response->suspects_count = table_suspects(table, image, response->suspects);
     response->stalled_nodes = arena_need(arena, HEARTBEAT_SUSPECTS_MAX, sizeof(*response->stalled_nodes));
-    response->stalled_nodes_count = count_for(request, table_stalled(table, response->stalled_nodes));
+    response->stalled_nodes_count = table_stalled(table, response->stalled_nodes);
     response->pace_ms = response->suspects_count > 0 ? HEARTBEAT_PROBING_PACE_MS : HEARTBEAT_PACE_MS;
     witness->missed_count = 0;
     for (int32_t i = 0; i < response->suspects_count; i++) {

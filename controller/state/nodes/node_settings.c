@@ -199,7 +199,7 @@ static void agree_on_acls(const struct decision *decision)
 void node_settings_agree(const struct decision *decision)
 {
     const struct image *image = decision->image;
-    /* A node of an earlier release commits by its own file, which may have a lower minimum than the others. Replicas
+    /* A node that has not reported may have committed by its own file, with a lower minimum than the others. Replicas
      * that were kept eligible under the higher one would then lack committed records. */
     const bool complete = reported_by_all(image);
     const struct string minimum =

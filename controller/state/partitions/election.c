@@ -3,7 +3,6 @@
 
 #include "common/base/ids.h"
 #include "common/config/cluster/topic_config.h"
-#include "common/metadata/features.h"
 #include "common/metadata/restore.h"
 #include "common/tier/tier.h"
 #include "controller/state/nodes/node_settings.h"
@@ -66,7 +65,7 @@ struct partition_rules election_rules(const struct decision *decision, const str
         .longest = -1,
         .min_isr = eligible_leaders_minimum(decision, topic),
         .eligible = eligible,
-        .until_released = image_feature(decision->image, STRING(FEATURE_INTEGRITY)) >= INTEGRITY_VERSION_WITH_RELEASE,
+        .until_released = true,
         /* An unclean election would end the download of an undeleted partition. */
         .election = unclean && (topic == NULL || !tier_is_undeleting(decision->image, topic_image_id(topic)))
                         ? ELECTION_UNCLEAN

@@ -1,8 +1,8 @@
 /* The log end offsets of the replicas of leaderless partitions, as nodes report them in heartbeats. If no replica is
  * known to have all committed records and the topic allows an unclean election, electing the longest log loses least.
  *
- * The table exists only in the active controller's memory; nodes send their reports again to a new one. Nodes of
- * earlier releases never report, so an election waits for at most `wait_ns`. */
+ * The table exists only in the active controller's memory; nodes send their reports again to a new one. A node may
+ * fail to report, so an election waits for at most `wait_ns`. */
 #ifndef STATE_LOG_ENDS_H
 #define STATE_LOG_ENDS_H
 

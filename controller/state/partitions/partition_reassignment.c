@@ -415,13 +415,6 @@ void partition_table_reassign(const struct decision *decision,
     alter_partition_reassignments_response_init(response);
     response->error_message = STRING_NULL;
     response->allow_replication_factor_change = request->allow_replication_factor_change;
-    if (image_feature(decision->image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_MOVES) {
-        response->error_code = ERROR_UNSUPPORTED_VERSION;
-        response->error_message =
-            STRING("Partition reassignment requires that all servers run this "
-                   "version and metadata.version is raised to 31.");
-        return;
-    }
     repeats = find_repeats(decision, request);
     moving.policy = decision_policy(decision);
     placement_init(&moving.placement, decision->image, decision->seed, decision->arena);

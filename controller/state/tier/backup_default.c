@@ -49,9 +49,7 @@ static bool copies_were_just_kept(const struct decision *decision, const struct 
 void backup_default_agree(const struct decision *decision)
 {
     const struct image *image = decision->image;
-    /* A node of an earlier release would erase the copies of topics that have no setting of their own. */
-    const bool wanted =
-        tier_has_backup_state(image) && backup_default_is_wanted(decision, image_has_safe_defaults(image));
+    const bool wanted = backup_default_is_wanted(decision, image_has_safe_defaults(image));
 
     /* During a restore, the nodes have yet to report their files. */
     if (wanted == tier_backup_is_default(image) || image_restore_is_pending(image)) {

@@ -8,8 +8,6 @@
 
 #include "wire/alter_partition.h"
 
-/* A node that is still waiting repeats its request within this time after the limit. */
-#define REPEAT_MARGIN_MS 3000
 /* Of a partition's figures in a list, so that their sums over a topic cannot overflow. */
 #define COPY_RECORDS_MAX (INT64_MAX >> 20)
 #define COPY_UNDECIDED_MAX 1000
@@ -28,11 +26,7 @@ static const char *backup_obstacle(const struct image *image, const struct topic
 /* False for a request that an abandoned deletion has left: its backup may lack newer records. */
 static bool request_is_current(const struct decision *decision, struct backup_request request)
 {
-    const struct backup_wait *wait = decision->backup_wait;
-    const int64_t age_ms = decision->now_ms - request.requested_ms;
-
-    return wait->tracked ? request.offset > wait->since_offset
-                         : request.offset > 0 && age_ms >= 0 && age_ms <= wait->limit_ms + REPEAT_MARGIN_MS;
+    return request.offset > decision->backup_wait->since_offset;
 }
 
 static const char *gap_reason(enum backup_outcome outcome, bool has_leader)
@@ -47,26 +41,12 @@ static const char *gap_reason(enum backup_outcome outcome, bool has_leader)
     }
 }
 
-int64_t final_backup_waited_ms(const struct decision *decision, const struct topic_image *topic)
-{
-    const struct backup_wait *wait = decision->backup_wait;
-    const struct backup_request request = tier_backup_request_of(decision->image, topic_image_id(topic));
-
-    if (wait == NULL || backup_obstacle(decision->image, topic) != NULL) {
-        return 0;
-    }
-    if (wait->tracked) {
-        return wait->waited_ms;
-    }
-    return request_is_current(decision, request) ? decision->now_ms - request.requested_ms : -1;
-}
-
-struct final_backup final_backup_of(const struct decision *decision, const struct topic_image *topic, int64_t waited_ms)
+struct final_backup final_backup_of(const struct decision *decision, const struct topic_image *topic)
 {
     const struct image *image = decision->image;
     const struct backup_wait *wait = decision->backup_wait;
 
-    if (wait == NULL || !tier_has_earlier_copies(image)) {
+    if (wait == NULL) {
         return (struct final_backup){0};
     }
     if (backup_obstacle(image, topic) != NULL) {
@@ -83,7 +63,7 @@ struct final_backup final_backup_of(const struct decision *decision, const struc
         const enum backup_outcome outcome =
             current ? tier_backup_outcome(image, partition, request.offset) : BACKUP_PENDING;
 
-        if (outcome == BACKUP_PENDING && row.leader >= 0 && waited_ms < wait->limit_ms) {
+        if (outcome == BACKUP_PENDING && row.leader >= 0 && wait->waited_ms < wait->limit_ms) {
             return (struct final_backup){.pending = true};
         }
         if (outcome != BACKUP_STORED && missing++ == 0) {
@@ -95,14 +75,14 @@ struct final_backup final_backup_of(const struct decision *decision, const struc
                                                                     missing, partition.index, reason)};
 }
 
-void final_backup_request(const struct decision *decision, const struct topic_image *topic, bool renew)
+void final_backup_request(const struct decision *decision, const struct topic_image *topic)
 {
     const struct image *image = decision->image;
     const struct backup_request request = {.offset = image_offset(image) + (int64_t)decision->records->count + 1,
                                            .requested_ms = decision->now_ms};
 
     if (backup_obstacle(image, topic) == NULL &&
-        (renew || !request_is_current(decision, tier_backup_request_of(image, topic_image_id(topic))))) {
+        !request_is_current(decision, tier_backup_request_of(image, topic_image_id(topic)))) {
         tier_backup_request_store(decision->records, image, topic_image_id(topic), request);
     }
 }
@@ -154,7 +134,7 @@ void final_backup_note_reports(const struct decision *decision, const struct alt
     const struct image *image = decision->image;
     bool rejected = false; /* one for each request, because a second report may be of the same partition */
 
-    for (int32_t i = 0; i < request->backup_reports_count && tier_has_earlier_copies(image); i++) {
+    for (int32_t i = 0; i < request->backup_reports_count; i++) {
         const struct tier_backup_report *report = &request->backup_reports[i];
         const struct topic_partition partition = {report->topic_id, report->partition_index};
         const struct topic_image *topic = image_topic_by_id(image, report->topic_id);

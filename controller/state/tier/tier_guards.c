@@ -60,8 +60,6 @@ static struct string enabling_refusal(const struct decision *decision, struct st
 
     if (topic_name_internal(topic)) {
         why = "an internal topic stays on the disks; a cluster with a store copies group offsets to it anyway";
-    } else if (!tier_is_supported(decision->image)) {
-        why = "tiered storage needs metadata.version 36; upgrade all servers, then run `millrace upgrade`";
     } else if (uuid_is_zero(tier_store_id(decision->image))) {
         why = "the cluster has no store for tiered storage yet; set remote.storage.url on all servers, and see "
               "`millrace doctor` if it is set";
@@ -161,10 +159,7 @@ struct string tier_table_config_refusal(const struct decision *decision, const s
 struct string tier_table_default_refusal(const struct decision *decision, struct config_image change)
 {
     if (string_is(change.name, "log." BACKUP) && string_is(change.value, "true")) {
-        return tier_has_backup_state(decision->image)
-                   ? enabling_refusal(decision, STRING(""), "log." BACKUP)
-                   : STRING("log." BACKUP " needs " FEATURE_STORE " 2; upgrade all servers, then run "
-                            "`millrace upgrade`");
+        return enabling_refusal(decision, STRING(""), "log." BACKUP);
     }
     if (!string_is(change.name, "log." POLICY) || !topic_config_policy_has(change.value, "compact")) {
         return STRING_NULL;

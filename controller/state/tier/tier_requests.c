@@ -5,16 +5,8 @@
 
 static const char *request_refusal(const struct image *image, enum tier_operation operation)
 {
-    const bool repair = operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR;
-
     if (uuid_is_zero(tier_store_id(image))) {
         return "The cluster has no store, or no controller could write to it yet; run `millrace doctor`.";
-    }
-    if (repair && !tier_has_claims(image)) {
-        return "A repair needs " FEATURE_STORE " 1. Upgrade all servers, then run `millrace upgrade`.";
-    }
-    if (operation == TIER_BACKUP && !tier_has_backup_state(image)) {
-        return "This needs " FEATURE_STORE " 2. Upgrade all servers, then run `millrace upgrade`.";
     }
     return operation == TIER_BACKUP && tier_ownership_of(image).role == TIER_GUEST ? TIER_GUEST_NOTICE : NULL;
 }
@@ -54,10 +46,8 @@ void tier_table_restored(const struct decision *decision)
 {
     struct tier_ownership ownership = tier_ownership_of(decision->image);
 
-    if (tier_is_supported(decision->image)) {
-        ownership.role = TIER_RESTORED;
-        ownership.request = 0;
-        ownership.accepts_loss = false;
-        tier_ownership_store(decision->records, decision->image, &ownership);
-    }
+    ownership.role = TIER_RESTORED;
+    ownership.request = 0;
+    ownership.accepts_loss = false;
+    tier_ownership_store(decision->records, decision->image, &ownership);
 }

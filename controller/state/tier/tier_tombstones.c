@@ -114,7 +114,7 @@ int64_t tier_table_topic_deleted(const struct decision *decision, const struct t
     tombstone.deleted_ms = decision->now_ms;
     tombstone.erasing = undelete_ms == 0;
     tombstone.expires_ms = expiry_after(decision, undelete_ms);
-    tombstone.backup_incomplete = !tombstone.erasing && final_backup_of(decision, topic, INT64_MAX).gap.data != NULL;
+    tombstone.backup_incomplete = !tombstone.erasing && final_backup_of(decision, topic).gap.data != NULL;
     tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
     tier_backup_request_store(decision->records, image, tombstone.topic_id, (struct backup_request){0});
     for (int32_t i = 0; i < tombstone.partition_count; i++) {
@@ -351,9 +351,6 @@ static const char *restore_refusal(const struct decision *decision, const struct
     int64_t latest_ms = decision->now_ms;
     bool has_earlier = false;
 
-    if (!tier_has_earlier_copies(image)) {
-        return "This needs " FEATURE_STORE " 3. Upgrade all servers, then run `millrace upgrade`.";
-    }
     if (tier_is_enabled(image, topic_image_name(topic))) {
         return "A tiered topic has no earlier copies.";
     }

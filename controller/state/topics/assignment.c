@@ -83,12 +83,6 @@ static enum kafka_error replicas_error(const struct decision *decision, const st
                                  assignment->first + index, replicas->ids[i]);
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
-        if (replicas->count > 1 && !placement_can_follow(placement, replicas->ids[i])) {
-            *text = arena_format(decision->arena,
-                                 "Node %d runs a version that does not support replication; upgrade it first.",
-                                 replicas->ids[i]);
-            return ERROR_INVALID_REPLICA_ASSIGNMENT;
-        }
         active = active || placement_has_node(placement, replicas->ids[i]);
     }
     if (!active) {
@@ -107,13 +101,10 @@ enum kafka_error assignment_check(const struct decision *decision, const struct 
     if (error != ERROR_NONE) {
         return error;
     }
-    if (assignment->manual == NULL &&
-        (size_t)assignment->replication > placement_open_count(placement, assignment->replication)) {
+    if (assignment->manual == NULL && (size_t)assignment->replication > placement_open_count(placement)) {
         *text = arena_format(decision->arena,
-                             "Replication factor %d requires as many nodes%s, at least one "
-                             "of them active; available nodes: %zu.",
-                             assignment->replication, assignment->replication > 1 ? " that support replication" : "",
-                             placement_open_count(placement, assignment->replication));
+                             "Replication factor %d requires as many nodes, at least one of them active; available "
+                             "nodes: %zu.", assignment->replication, placement_open_count(placement));
         return ERROR_INVALID_REPLICATION_FACTOR;
     }
     for (int32_t i = 0; assignment->manual != NULL && i < assignment->count; i++) {

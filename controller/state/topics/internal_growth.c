@@ -38,8 +38,7 @@ void internal_topics_grow(const struct decision *decision)
             decision_set_config(decision, CONFIG_TOPIC, topic_image_name(strength.topic), STRING(MIN_INSYNC_REPLICAS),
                                 arena_format(decision->arena, "%d", strength.minimum_wanted));
         }
-        if (strength.replicas < strength.replicas_wanted && (size_t)strength.replicas < image_broker_count(image) &&
-            image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_MOVES) {
+        if (strength.replicas < strength.replicas_wanted && (size_t)strength.replicas < image_broker_count(image)) {
             struct placement placement;
 
             placement_init(&placement, image, decision->seed, decision->arena);

@@ -1,5 +1,5 @@
 /* Raises the replication factor, minimum ISR and durability class of the internal topics to what the nodes' files ask
- * for (decision 13). The topics may have been created while nodes were missing, or by an earlier release. */
+ * for (decision 13). The topics may have been created while nodes were missing. */
 #ifndef STATE_INTERNAL_GROWTH_H
 #define STATE_INTERNAL_GROWTH_H
 

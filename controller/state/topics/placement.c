@@ -48,16 +48,6 @@ static bool is_impaired(const struct placement_node *node)
     return node->impaired_log_dirs != 0 && __builtin_popcountll(node->impaired_log_dirs) == node->log_dir_count;
 }
 
-static bool is_alone(const struct broker_image *broker)
-{
-    for (int32_t i = 0; i < broker->feature_count; i++) {
-        if (string_is(broker->features[i].name, FEATURE_METADATA_VERSION)) {
-            return broker->features[i].level_max < METADATA_VERSION_WITH_MOVES;
-        }
-    }
-    return true;
-}
-
 /* Preferred leaders count as leaders even while another replica leads: leadership returns. */
 static void nodes_find(struct placement *placement, const struct image *image, struct arena *arena)
 {
@@ -77,7 +67,6 @@ static void nodes_find(struct placement *placement, const struct image *image, s
             .log_dir_replicas = count_directories(broker, holdings, arena),
             .impaired_log_dirs = find_impaired(image, broker),
             .cordoned = image_broker_is_cordoned(image, broker->id),
-            .alone = is_alone(broker),
         };
     }
 }
@@ -137,11 +126,6 @@ static bool ranks_before(const uint32_t a[RANKS], const uint32_t b[RANKS])
     return false;
 }
 
-static bool is_open(const struct placement_node *node, int16_t replication)
-{
-    return !node->cordoned && (replication == 1 || !node->alone);
-}
-
 static bool is_available(const struct placement_node *node)
 {
     return node->active || node->returning;
@@ -153,9 +137,9 @@ static bool has_room(const struct placement *placement, const struct placement_n
            capacity_node_room(capacity_node(placement->capacity, node->id), 0) >= placement->replica_bytes;
 }
 
-/* The best node for replica number `position` of `replication`; the leader is number 0. NULL if there is none. */
+/* The best node for replica number `position`; the leader is number 0. NULL if there is none. */
 static struct placement_node *node_choose(struct placement *placement, const int32_t *replicas, int16_t position,
-                                          int16_t replication, bool active_only)
+                                          bool active_only)
 {
     /* Every node gets its share of a large topic anyway, so load only decides who gets the remainder. Before that it
      * would repeat one order of the nodes, and with it the same replica sets. */
@@ -177,7 +161,7 @@ static struct placement_node *node_choose(struct placement *placement, const int
             (uint32_t)prng_next(&placement->prng),
         };
 
-        if (!is_open(node, replication) || (active_only && !node->active) || (position == 0 && !is_available(node)) ||
+        if (node->cordoned || (active_only && !node->active) || (position == 0 && !is_available(node)) ||
             ids_have(replicas, position, node->id) || !has_room(placement, node)) {
             continue;
         }
@@ -258,14 +242,14 @@ static void followers_shuffle(struct placement *placement, int16_t count, int32_
 bool placement_choose(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories)
 {
     ASSERT(count >= 1);
-    if ((size_t)count > placement_open_count(placement, count)) {
+    if ((size_t)count > placement_open_count(placement)) {
         return false;
     }
     bool can_lead = false;
 
     /* One of the first two replicas is active, so that the partition has a leader at once. */
     for (int16_t i = 0; i < count; i++) {
-        struct placement_node *node = node_choose(placement, replicas, i, count, !can_lead && (i > 0 || count == 1));
+        struct placement_node *node = node_choose(placement, replicas, i, !can_lead && (i > 0 || count == 1));
 
         ASSERT(node != NULL);
         can_lead = can_lead || node->active;
@@ -279,7 +263,7 @@ bool placement_choose(struct placement *placement, int16_t count, int32_t *repli
 
 bool placement_add(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories)
 {
-    struct placement_node *node = node_choose(placement, replicas, count, (int16_t)(count + 1), true);
+    struct placement_node *node = node_choose(placement, replicas, count, true);
 
     if (node != NULL) {
         replicas[count] = node->id;
@@ -297,25 +281,18 @@ void placement_assign(struct placement *placement, int16_t count, const int32_t 
     }
 }
 
-size_t placement_open_count(const struct placement *placement, int16_t replication)
+size_t placement_open_count(const struct placement *placement)
 {
     size_t count = 0;
     bool can_lead = false;
 
     for (size_t i = 0; i < placement->node_count; i++) {
-        if (is_open(&placement->nodes[i], replication)) {
+        if (!placement->nodes[i].cordoned) {
             count++;
             can_lead = can_lead || placement->nodes[i].active;
         }
     }
     return can_lead ? count : 0;
-}
-
-bool placement_can_follow(const struct placement *placement, int32_t id)
-{
-    const struct placement_node *node = node_find(placement, id);
-
-    return node == NULL || !node->alone;
 }
 
 bool placement_has_node(const struct placement *placement, int32_t id)

@@ -23,7 +23,6 @@ struct placement_node {
     bool active;        /* neither fenced nor shutting down */
     bool returning;     /* it waits until others can reach it, so it gets its share although it cannot lead yet */
     bool cordoned;      /* gets nothing that could go elsewhere (KIP-1066) */
-    bool alone;         /* of the first release: it leads what it has, and follows nobody */
     uint32_t leaders;
     uint32_t replicas;
     uint32_t topic_leaders; /* of the topic being placed */
@@ -61,10 +60,8 @@ bool placement_choose(struct placement *placement, int16_t count, int32_t *repli
 bool placement_add(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories);
 /* Counts replicas that somebody else chose: gives their directories (zero on nodes that are not active). */
 void placement_assign(struct placement *placement, int16_t count, const int32_t *replicas, struct uuid *directories);
-/* How many nodes may be given partitions of `replication` replicas; 0 if none of them is active. */
-size_t placement_open_count(const struct placement *placement, int16_t replication);
-/* True if partitions of several replicas may lie on the node. */
-bool placement_can_follow(const struct placement *placement, int32_t id);
+/* How many nodes may be given partitions; 0 if none of them is active. */
+size_t placement_open_count(const struct placement *placement);
 /* True if the node is active. */
 bool placement_has_node(const struct placement *placement, int32_t id);
 

@@ -151,33 +151,16 @@ static const enum repeat *find_repeats(const struct deletion *deletion)
     return repeats_find(keys, deletion->count, arena);
 }
 
-/* All topics of a request have one deadline, which is that of the oldest request for a backup. -1: one of them has no
- * such request, so the wait begins anew for all. */
-static int64_t longest_wait_ms(const struct deletion *deletion, const struct delete_topics_response_responses *rows)
-{
-    int64_t longest_ms = 0;
-
-    for (int32_t i = 0; i < deletion->count && longest_ms >= 0; i++) {
-        const int64_t waited_ms =
-            rows[i].undelete_ms > 0 ? final_backup_waited_ms(deletion->decision, deletion->targets[i].topic) : 0;
-
-        longest_ms = waited_ms < 0 || waited_ms > longest_ms ? waited_ms : longest_ms;
-    }
-    return longest_ms;
-}
-
 /* Notes in the rows what the store has of the topics that can be undeleted. While one of their backups is pending, it
  * replaces the decision's records from `first` on, so that the request deletes all its topics in one later decision. */
 static void await_backups(const struct deletion *deletion, size_t first, struct delete_topics_response_responses *rows)
 {
     const struct decision *decision = deletion->decision;
-    const int64_t waited_ms = longest_wait_ms(deletion, rows);
     bool pending = false;
 
     for (int32_t i = 0; i < deletion->count && !pending; i++) {
         if (rows[i].undelete_ms > 0) {
-            const struct final_backup backup =
-                final_backup_of(decision, deletion->targets[i].topic, waited_ms > 0 ? waited_ms : 0);
+            const struct final_backup backup = final_backup_of(decision, deletion->targets[i].topic);
 
             pending = backup.pending;
             rows[i].backed_up = backup.complete;
@@ -191,7 +174,7 @@ static void await_backups(const struct deletion *deletion, size_t first, struct 
     record_list_truncate(decision->records, first);
     for (int32_t i = 0; i < deletion->count; i++) {
         if (rows[i].undelete_ms > 0) {
-            final_backup_request(decision, deletion->targets[i].topic, waited_ms < 0);
+            final_backup_request(decision, deletion->targets[i].topic);
         }
     }
 }

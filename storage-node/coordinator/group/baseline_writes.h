@@ -3,8 +3,8 @@
  *
  * No request waits for a baseline's record. It is appended just before the record of the assignment, commit or deletion
  * that caused it, so it is committed when that is acknowledged. After a failed write, the next such event or expiry
- * round writes it again. Baselines are created only at the feature level of image_has_safe_defaults, because an earlier
- * release would not delete them with their group. */
+ * round writes it again. Baselines are created only at the feature level of image_has_safe_defaults, because the
+ * previous release would not delete them with their group. */
 #ifndef COORDINATOR_BASELINE_WRITES_H
 #define COORDINATOR_BASELINE_WRITES_H
 

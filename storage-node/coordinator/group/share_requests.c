@@ -1,6 +1,5 @@
 /* The requests of share groups at the coordinator. share/share_group.c has the rules of a heartbeat, and
  * share_state_job.c carries out what changes the state of partitions. */
-#include "common/metadata/seek_guard.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/copied_offsets.h"
 #include "storage-node/coordinator/group/share_state_job.h"
@@ -215,11 +214,6 @@ void group_coordinator_alter_share_offsets(struct group_coordinator *groups,
                 share_job_reset(job, topic->topic_id, topic->partitions[k].partition_index, seek, cursor);
             }
         }
-    }
-    const int32_t earlier_node = seek_guard_find_node(step.image);
-
-    if (earlier_node >= 0) {
-        share_job_guard(job, earlier_node, &response->error_message);
     }
     share_job_start(job, &step);
 }

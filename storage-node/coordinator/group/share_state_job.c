@@ -2,14 +2,13 @@
 #include "storage-node/coordinator/group/share_state_job.h"
 
 #include "common/base/memory.h"
-#include "common/metadata/seek_guard.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/share/share_state_client.h"
 
 /* The most calls in flight. */
 #define JOB_CALLS THRESHOLD("share.job_calls", 512, 1, 3)
 
-enum job_phase { PHASE_ANNOUNCE, PHASE_PREVIEW, PHASE_CALL, PHASE_CONCLUDE };
+enum job_phase { PHASE_ANNOUNCE, PHASE_CALL, PHASE_CONCLUDE };
 
 struct job_item {
     struct uuid topic_id;
@@ -43,8 +42,6 @@ struct share_job {
     size_t completed;
     struct job_call *calls;
     size_t call_count;
-    struct string *refusal; /* see share_job_guard; NULL: the job is not guarded */
-    int32_t earlier_node;
 };
 
 static bool job_deletes(const struct share_job *job)
@@ -102,9 +99,9 @@ static void call_done(struct share_state_call *base, int16_t error, const struct
 
 static void call_send(struct share_job *job, struct job_call *call, const struct job_item *item)
 {
-    const enum share_state_operation change = job_deletes(job) ? SHARE_STATE_DELETE : SHARE_STATE_INITIALIZE;
+    const enum share_state_operation operation = job_deletes(job) ? SHARE_STATE_DELETE : SHARE_STATE_INITIALIZE;
 
-    *call = (struct job_call){.call = {.operation = job->phase == PHASE_PREVIEW ? SHARE_STATE_PREVIEW : change,
+    *call = (struct job_call){.call = {.operation = operation,
                                        .key = {job->group->id, item->topic_id, item->partition},
                                        .state = SHARE_STATE_NONE,
                                        .done = call_done},
@@ -120,62 +117,32 @@ static void call_send(struct share_job *job, struct job_call *call, const struct
     share_state_send(job->service->share_state, &call->call);
 }
 
-/* Whether the item resets a partition that has state, and could lose records if the leader does not tell otherwise. */
-static bool item_needs_preview(const struct share_job *job, const struct job_item *item)
-{
-    const struct share_topic *topic = share_topic_find(job->group->state, item->topic_id);
-    const struct share_acknowledge_request_topics_partitions_seek seek = {.start_offset = item->seek.offset,
-                                                                          .drop_scheduled = item->seek.drop_scheduled};
-
-    return item->reset && topic != NULL && item->partition < topic->ready && seek_guard_needs_keeping(seek, NULL, -1);
-}
-
-/* Uses `call` for the next item that takes part in the phase, if there is one. */
+/* Uses `call` for the next item, if there is one. */
 static void call_send_next(struct share_job *job, struct job_call *call)
 {
-    while (job->sent < job->item_count) {
-        const struct job_item *item = &job->items[job->sent++];
-
-        if (job->phase != PHASE_PREVIEW || item_needs_preview(job, item)) {
-            call_send(job, call, item);
-            return;
-        }
-        job->completed++;
+    if (job->sent < job->item_count) {
+        call_send(job, call, &job->items[job->sent++]);
     }
-}
-
-/* Starts PHASE_PREVIEW or PHASE_CALL. Returns whether any call is in flight. */
-static bool job_send_calls(struct share_job *job, enum job_phase phase)
-{
-    job->phase = phase;
-    job->sent = job->completed = 0;
-    if (job->calls == NULL) {
-        job->call_count = job->item_count < JOB_CALLS ? job->item_count : JOB_CALLS;
-        job->calls = memory_alloc_zero(job->call_count, sizeof(*job->calls));
-    }
-    for (size_t i = 0; i < job->call_count; i++) {
-        call_send_next(job, &job->calls[i]);
-    }
-    return job->completed < job->item_count;
 }
 
 static void job_call(struct share_job *job)
 {
-    if (!job_send_calls(job, PHASE_CALL)) {
+    job->phase = PHASE_CALL;
+    job->call_count = job->item_count < JOB_CALLS ? job->item_count : JOB_CALLS;
+    job->calls = memory_alloc_zero(job->call_count, sizeof(*job->calls));
+    for (size_t i = 0; i < job->call_count; i++) {
+        call_send_next(job, &job->calls[i]);
+    }
+    if (job->item_count == 0) {
         job_conclude(job);
     }
 }
 
-static void call_done(struct share_state_call *base, int16_t error, const struct share_state *result)
+static void call_done(struct share_state_call *base, int16_t error, const struct share_state *result UNUSED)
 {
     struct job_call *call = CONTAINER_OF(base, struct job_call, call);
     struct share_job *job = call->job;
 
-    if (job->phase == PHASE_PREVIEW && (error != ERROR_NONE || result->needs_keeping)) {
-        *job->refusal = arena_format(job->wait->arena, SEEK_GUARD_MESSAGE, job->earlier_node);
-        job_end(job, SEEK_GUARD_ERROR);
-        return;
-    }
     /* A fenced call has met the reset of this job, or the work of a later coordinator. In that case the last phase
      * fails. */
     if (error != ERROR_NONE && (error != ERROR_FENCED_STATE_EPOCH || call->reset)) {
@@ -185,7 +152,7 @@ static void call_done(struct share_state_call *base, int16_t error, const struct
     job->completed++;
     call_send_next(job, call);
     if (job->completed == job->item_count) {
-        (job->phase == PHASE_PREVIEW ? job_call : job_conclude)(job);
+        job_conclude(job);
     }
 }
 
@@ -196,9 +163,7 @@ static void job_written(struct group_wait *written)
     if (job->groups == NULL) {
         job_end(job, ERROR_NOT_COORDINATOR);
     } else if (job->phase == PHASE_ANNOUNCE && job->error == ERROR_NONE) {
-        if (job->refusal == NULL || !job_send_calls(job, PHASE_PREVIEW)) {
-            job_call(job);
-        }
+        job_call(job);
     } else {
         if (job->phase == PHASE_CONCLUDE && !job_deletes(job)) {
             share_topics_settle(job->group->state, job->error == ERROR_NONE);
@@ -245,12 +210,6 @@ void share_job_reset(struct share_job *job, struct uuid topic_id, int32_t partit
                      .topic_id = topic_id, .partition = partition, .reset = true, .seek = seek, .cursor = cursor});
 }
 
-void share_job_guard(struct share_job *job, int32_t node_id, struct string *message)
-{
-    job->earlier_node = node_id;
-    job->refusal = message;
-}
-
 void share_job_start(struct share_job *job, struct group_step *step)
 {
     job_write(job, PHASE_ANNOUNCE, step);
@@ -264,7 +223,7 @@ void share_jobs_abandon(struct group_coordinator *groups)
         struct share_job *job = LIST_ENTRY(link, struct share_job, link);
 
         job->groups = NULL;
-        if (job->phase == PHASE_PREVIEW || job->phase == PHASE_CALL) { /* otherwise it ends with its write */
+        if (job->phase == PHASE_CALL) { /* otherwise it ends with its write */
             job_end(job, ERROR_NOT_COORDINATOR);
         }
     }

@@ -4,8 +4,6 @@
  *     2. initialize or delete the state of each partition
  *     3. commit the record of the result
  *
- * During an upgrade, a reset first asks the partitions' leaders whether phase 2 is safe (share_job_guard).
- *
  * A job may fail in any phase, and is not resumed: the next heartbeat or the administrator's retry starts another. Each
  * job has a higher generation (share_state.h) than all before it, those of earlier coordinators included, so a late
  * request of a failed job cannot undo the work of a later one. */
@@ -32,9 +30,6 @@ struct share_job *share_job_create(struct group_coordinator *groups, struct grou
  * replaces the partition's, unless its due_ms is 0. */
 void share_job_reset(struct share_job *job, struct uuid topic_id, int32_t partition, struct share_seek seek,
                      struct share_progress cursor);
-/* Makes a reset fail, with `*message` set, if it needs to keep scheduled records, which the node `node_id` would drop
- * (common/metadata/seek_guard.h). `message` must live as long as the job's `wait`. */
-void share_job_guard(struct share_job *job, int32_t node_id, struct string *message);
 /* Ends `step` in place of group_step_end. The job frees itself. */
 void share_job_start(struct share_job *job, struct group_step *step);
 /* Fails all jobs of a coordinator that has resigned. */

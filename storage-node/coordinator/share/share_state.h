@@ -68,7 +68,6 @@ struct share_state {
     int64_t generation;
     int64_t end_offset; /* not stored: the result of SHARE_STATE_END_OFFSET */
     bool drop_scheduled; /* not stored: of an initialization, see struct share_seek */
-    bool needs_keeping;  /* not stored: the result of SHARE_STATE_PREVIEW */
 };
 
 /* A state without epochs, offsets or batches. */

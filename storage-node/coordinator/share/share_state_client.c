@@ -74,15 +74,10 @@ static bool lists_offset(enum share_state_operation operation)
     return operation == SHARE_STATE_END_OFFSET || operation == SHARE_STATE_LOG_START;
 }
 
-static bool asks_leader(enum share_state_operation operation)
-{
-    return lists_offset(operation) || operation == SHARE_STATE_PREVIEW;
-}
-
 /* The node that serves the call; -1: none at present. */
 static int32_t destination(struct share_state_client *client, const struct share_state_call *call)
 {
-    const bool to_leader = asks_leader(call->operation);
+    const bool to_leader = lists_offset(call->operation);
     const struct topic_image *topic = to_leader ? image_topic_by_id(client->image, call->key.topic_id)
                                                 : image_topic_by_name(client->image, STRING(SHARE_STATE_TOPIC));
     int32_t partition = call->key.partition;
@@ -193,9 +188,6 @@ static void queue_answered(void *context, struct list *items, const void *respon
         struct share_state_entry entry = {.state = SHARE_STATE_NONE, .error = ERROR_COORDINATOR_NOT_AVAILABLE};
 
         attempt->in_flight = false;
-        if (attempt->call != NULL && attempt->call->operation == SHARE_STATE_PREVIEW) {
-            entry.state = attempt->call->state; /* the response does not repeat the seek */
-        }
         if (response != NULL) {
             queue->api->read_response(response, index, &entry);
         }
@@ -259,7 +251,7 @@ struct share_state_client *share_state_client_create(const struct share_state_cl
             .network = *options->network,
             .client_id = lists_offset((enum share_state_operation)i) ? LAG_CLIENT_ID : SHARE_STATE_CLIENT_ID,
             .timeout_ms = REQUEST_TIMEOUT_MS,
-            .count_max = asks_leader((enum share_state_operation)i) ? 1 : (uint32_t)CALLS_PER_REQUEST,
+            .count_max = lists_offset((enum share_state_operation)i) ? 1 : (uint32_t)CALLS_PER_REQUEST,
             .api = api->key,
             .version_min = api->version,
             .version_max = api->version,

@@ -25,7 +25,6 @@ enum share_state_operation {
     SHARE_STATE_DELETE,     /* generation */
     SHARE_STATE_SUMMARIZE,  /* none; the result has no batches, and is SHARE_STATE_NONE if there is no state */
     SHARE_STATE_END_OFFSET, /* none; asks the partition's leader, once, for its high watermark: for the lag */
-    SHARE_STATE_PREVIEW,    /* start_offset, drop_scheduled; asks the partition's leader: for seek_guard.h */
     SHARE_STATE_LOG_START,  /* none; asks the partition's leader, once, for its log start offset: in start_offset */
     SHARE_STATE_OPERATIONS,
 };

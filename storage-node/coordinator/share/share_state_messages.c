@@ -1,7 +1,6 @@
 /* See share_state_messages.h. */
 #include "storage-node/coordinator/share/share_state_messages.h"
 
-#include "common/metadata/seek_guard.h"
 #include "wire/api_keys.h"
 #include "wire/delete_share_group_state.h"
 #include "wire/initialize_share_group_state.h"
@@ -168,40 +167,6 @@ static void log_start_read(const void *message, int32_t index, struct share_stat
     entry->state.start_offset = entry->state.end_offset;
 }
 
-/* For one entry only, because a ShareAcknowledge request names one group. */
-static const void *preview_write(const struct share_state_entry *entry, int32_t count UNUSED, struct arena *arena)
-{
-    struct share_acknowledge_request *request = arena_need(arena, 1, sizeof(*request));
-    struct share_acknowledge_request_topics *topic = arena_need(arena, 1, sizeof(*topic));
-    struct share_acknowledge_request_topics_partitions *row = arena_need(arena, 1, sizeof(*row));
-
-    *row = (struct share_acknowledge_request_topics_partitions){.partition_index = entry->key.partition,
-                                                                .seek = arena_need(arena, 1, sizeof(*row->seek))};
-    row->seek->start_offset = entry->state.start_offset;
-    row->seek->drop_scheduled = entry->state.drop_scheduled;
-    *topic = (struct share_acknowledge_request_topics){
-        .topic_id = entry->key.topic_id, .partitions_count = 1, .partitions = row};
-    *request = (struct share_acknowledge_request){
-        .group_id = entry->key.group_id, .describe = true, .topics_count = 1, .topics = topic};
-    return request;
-}
-
-/* Every error is retried: a leader with the state from before an earlier reset fails once, and then loads the new. */
-static void preview_read(const void *message, int32_t index UNUSED, struct share_state_entry *entry)
-{
-    const struct share_acknowledge_response *response = message;
-
-    if (response->responses_count == 1 && response->responses[0].partitions_count == 1 &&
-        response->responses[0].partitions[0].error_code == ERROR_NONE) {
-        const struct share_acknowledge_response_responses_partitions *row = response->responses[0].partitions;
-        const struct share_acknowledge_request_topics_partitions_seek seek = {
-            .start_offset = entry->state.start_offset, .drop_scheduled = entry->state.drop_scheduled};
-
-        entry->error = ERROR_NONE;
-        entry->state.needs_keeping = seek_guard_needs_keeping(seek, &row->counts, row->dropped);
-    }
-}
-
 #define FUNCTIONS(name) name##_write_request, name##_read_response, name##_read_request, name##_write_response
 
 const struct share_state_api SHARE_STATE_APIS[SHARE_STATE_OPERATIONS] = {
@@ -211,6 +176,5 @@ const struct share_state_api SHARE_STATE_APIS[SHARE_STATE_OPERATIONS] = {
     [SHARE_STATE_DELETE] = {API_DELETE_SHARE_GROUP_STATE, 0, FUNCTIONS(delete_share_group_state)},
     [SHARE_STATE_SUMMARIZE] = {API_READ_SHARE_GROUP_STATE_SUMMARY, 1, FUNCTIONS(read_share_group_state_summary)},
     [SHARE_STATE_END_OFFSET] = {API_LIST_OFFSETS, 7, end_offset_write, end_offset_read, NULL, NULL},
-    [SHARE_STATE_PREVIEW] = {API_SHARE_ACKNOWLEDGE, 1, preview_write, preview_read, NULL, NULL},
     [SHARE_STATE_LOG_START] = {API_LIST_OFFSETS, 7, log_start_write, log_start_read, NULL, NULL},
 };

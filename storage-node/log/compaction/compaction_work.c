@@ -106,7 +106,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
             job->indexes[job->index_count++] = txn_index_copy(aborted);
         }
     }
-    job->records_sizes = log->config.integrity;
+    job->records_sizes = true;
     buffer_init(&job->sizes);
     job_copy_producers(job, &log->producers);
     transaction_outcomes_init(&job->outcomes);

@@ -1,6 +1,6 @@
 /* One line: five numbers of struct compaction_state, then the CRC-32C of the text before it. The checksum matters
  * because a damaged purged_end would make followers discard their logs. A recopy_epoch other than 0 follows in a second
- * line of the same form, which earlier releases ignore. */
+ * line of the same form. */
 #include "storage-node/log/directory/compaction_file.h"
 
 #include "common/base/crc32c.h"

@@ -66,8 +66,8 @@ int64_t recovery_file_end(struct recovery *recovery, int64_t base_offset, const 
  * mark, so the last known start offset takes its place. Returns OFFSET_NONE if nothing shows a loss. */
 static int64_t recovery_infer_start_mark(struct recovery *recovery)
 {
-    /* The metadata may still be from before the feature was finalized. The other marks then show that it is on. */
-    const bool marked = recovery->options->config.integrity || recovery->marks.size > 0;
+    /* A log that an earlier release wrote has no marks at all, and its checkpoint may lag behind its retention. */
+    const bool marked = recovery->marks.size > 0;
     const int64_t first = recovery->segments.count > 0 ? recovery->segments.offsets[0] : 0;
     int64_t start = recovery->options->log_start_offset;
     size_t deleted = recovery->hidden.count;
@@ -475,7 +475,7 @@ void recovery_record_damage(struct recovery *recovery)
             log_note_damage(log, segment);
         }
         if (segment->aborted.count > 0 && !segment->aborted.has_check) {
-            txn_index_save(&log->files, &segment->aborted, log->config.integrity);
+            txn_index_save(&log->files, &segment->aborted, true);
             log_mark_dirty(log, segment->aborted.check_written ? DIRTY_SINCE_OPEN : 0);
         }
     }

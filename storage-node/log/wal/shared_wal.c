@@ -152,6 +152,7 @@ struct shared_wal *shared_wal_create(const struct shared_wal_options *options)
     ASSERT(strcmp(group->directory, options->directory) == 0);
     wal->options.directory = group->directory;
     wal->options.file_bytes = group->loops[0]->options.file_bytes;
+    wal->enabled = shared_wal_available(wal) && wal->options.file_bytes > 0;
     for (size_t i = 0; i < WAL_BATCHES; i++) {
         wal->batches[i] = (struct wal_batch){.wal = wal, .result.deliver = batch_returned};
         list_init(&wal->batches[i].waits);
@@ -181,19 +182,6 @@ static void request_urgent_checkpoint(struct shared_wal *wal)
         atomic_store(&wal->group->urgent, true);
         wal_wake_checkpointer(wal);
     }
-}
-
-void shared_wal_enable(struct shared_wal *wal, bool enabled)
-{
-    if (wal->enabled && !enabled) {
-        request_urgent_checkpoint(wal); /* an earlier release may follow, which would not replay the log */
-    }
-    wal->enabled = enabled && shared_wal_available(wal) && wal->options.file_bytes > 0;
-}
-
-void shared_wal_use_witnesses(struct shared_wal *wal)
-{
-    atomic_store(&wal->group->witnesses, true);
 }
 
 bool shared_wal_available(const struct shared_wal *wal)

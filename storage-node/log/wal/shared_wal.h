@@ -67,18 +67,14 @@ struct shared_wal_options {
 };
 
 /* Call before the first write to the directory, since checkpoints learn of failed writes only from then on. One
- * thread creates the parts of all loops, before any of them is used. The log refuses entries until shared_wal_enable,
- * and for ever unless it is available. */
+ * thread creates the parts of all loops, before any of them is used. The log refuses entries unless it is available,
+ * and file_bytes is above 0. */
 struct shared_wal *shared_wal_create(const struct shared_wal_options *options);
 /* It must be idle or unused. One thread destroys the parts of all loops, in any order. */
 void shared_wal_destroy(struct shared_wal *wal);
 /* False: the directory's file system is not known to support checkpoints, or the directory could not be opened. The
  * result never changes, so any thread may ask. */
 bool shared_wal_available(const struct shared_wal *wal);
-/* Disabling it starts a checkpoint. */
-void shared_wal_enable(struct shared_wal *wal, bool enabled);
-/* From now on files get a witness (wal_witness.h). An earlier release would remove the files and leave those. */
-void shared_wal_use_witnesses(struct shared_wal *wal);
 
 void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status),
                      void (*released)(struct wal_pin_owner *));

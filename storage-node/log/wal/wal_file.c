@@ -29,11 +29,10 @@ static enum status wal_path(const struct wal_file *file, char path[DISK_PATH_MAX
 static bool file_remove_witness(struct wal_file *file)
 {
     file->witness.size = 0;
-    return !file->witnessed || file->end == 0 ||
-           wal_witness_remove(file->disk, file->directory, file->id) == STATUS_OK;
+    return file->end == 0 || wal_witness_remove(file->disk, file->directory, file->id) == STATUS_OK;
 }
 
-/* A file that remains does no harm (wal_format.h), unless an earlier release uses the directory next. */
+/* A file that remains does no harm (wal_format.h). */
 void wal_file_remove(struct wal_file *file)
 {
     char path[DISK_PATH_MAX];
@@ -119,7 +118,7 @@ enum status wal_file_append(struct wal_file *file, struct bytes frame, size_t me
 
 bool wal_file_update_witness(struct wal_file *file)
 {
-    if (!file->witnessed || file->witness.size >= file->length) {
+    if (file->witness.size >= file->length) {
         return false;
     }
     wal_witness_update(file->disk, file->directory, &file->witness,

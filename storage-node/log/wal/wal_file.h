@@ -17,7 +17,6 @@ struct wal_file {
     uint64_t length; /* with the hole after those */
     size_t zeros;    /* written by the last wal_file_append */
     struct wal_witness witness;
-    bool witnessed; /* it is to have a witness, and may have one */
 };
 
 static inline bool wal_file_has_frames(const struct wal_file *file)

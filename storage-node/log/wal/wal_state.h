@@ -101,7 +101,6 @@ struct wal_group {
     atomic_bool waking;
     atomic_bool writing;
     atomic_bool switch_due;
-    atomic_bool witnesses;
     atomic_bool witness_sync_due;
     atomic_bool growing; /* zeros were written since the checkpointer last looked */
     atomic_bool urgent; /* a checkpoint is due that gives disk space back, so it and the one before it must not rest */

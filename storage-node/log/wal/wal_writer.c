@@ -214,7 +214,6 @@ static void frame_start(struct wal_writer *writer)
     const struct shared_wal *wal = writer->wal;
     struct wal_file *file = &writer->file;
 
-    file->witnessed = atomic_load(&wal->group->witnesses);
     if (file->end == 0) {
         file->id = wal_random(wal);
         file->salt = wal_random(wal);

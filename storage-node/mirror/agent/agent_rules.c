@@ -189,25 +189,6 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
     return settings;
 }
 
-bool agent_fit_earlier_controller(struct mirror_change *change, int16_t error, bool upgraded)
-{
-    const int32_t count = change->configs_count;
-    const bool drops_initial = !upgraded && change->operation == MIRROR_CREATE;
-
-    if (error != ERROR_INVALID_CONFIG) {
-        return false;
-    }
-    change->configs_count = 0;
-    for (int32_t i = 0; i < count; i++) {
-        const struct string key = change->configs[i].name;
-
-        if (!(drops_initial && mirror_config_is_initial(key)) && !string_is(key, REGISTRY_MANAGED)) {
-            change->configs[change->configs_count++] = change->configs[i];
-        }
-    }
-    return change->configs_count < count;
-}
-
 /* --- group offsets --- */
 
 bool agent_offset_differs(const struct group_offset *source, const struct group_offset *local)

@@ -58,11 +58,6 @@ bool agent_settings_are_known(const struct describe_configs_response_results *so
 struct copied_settings agent_copied_settings(const struct describe_configs_response_results *source,
                                              struct arena *arena, struct findings *findings);
 
-/* Controllers of release 0.4.0 refuse a new mirror's initial configs, and those of 0.6.0 the registry's mark. If
- * `error` may be such a refusal, drops those from the change and returns true; the link then lists them as differences.
- * `upgraded`: no controller runs 0.4.0. */
-bool agent_fit_earlier_controller(struct mirror_change *change, int16_t error, bool upgraded);
-
 /* --- group offsets --- */
 
 struct group_offset {

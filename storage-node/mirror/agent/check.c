@@ -5,7 +5,6 @@
 #include "common/base/integers.h"
 #include "common/batch/record_batch.h"
 #include "common/client/fetch.h"
-#include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/acl_sync.h"
@@ -61,10 +60,6 @@ static void ask_for_all_topics(struct round *round)
     round->own = round_alloc(round, 0, sizeof(struct check));
     if (round->source->problem.text[0] != '\0') {
         findings_add(&round->findings, FINDING_ERROR, "link_file", STRING_NULL, "%s", round->source->problem.text);
-    }
-    if (image_feature(round->image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_MIRRORS) {
-        findings_add(&round->findings, FINDING_ERROR, "upgrade_needed", STRING_NULL,
-                     "this cluster's metadata.version is too low for mirrors; run millrace upgrade");
     }
     round_ask_metadata(round, NULL, -1);
 }

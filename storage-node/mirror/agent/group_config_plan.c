@@ -88,8 +88,7 @@ static struct string resolved_letters_here(const struct group_planner *planner, 
     struct mirror_topic mirror;
 
     if (topic.size == 0 || !mirror_topic_find(input->image, topic, &mirror) || !mirror_is_read_only(mirror.state) ||
-        !string_equal(mirror.link, input->link->name) || image_feature(input->image, STRING(FEATURE_ACCESS)) < 1 ||
-        image_feature(input->image, STRING(FEATURE_INTEGRITY)) < 1) {
+        !string_equal(mirror.link, input->link->name)) {
         return STRING_NULL;
     }
     return resolved_letters_for_copy(&(struct resolved_letters){list, mirror.source_id}, mirror.id, planner->arena);
@@ -119,7 +118,7 @@ static struct string wanted_group_value(const struct group_planner *planner,
         return STRING_NULL;
     }
     const struct string limit =
-        group_config_passed_limit(input->config, input->image, row->name, value.text, planner->arena);
+        group_config_passed_limit(input->config, row->name, value.text, planner->arena);
 
     if (limit.data != NULL) {
         report_config_loss(planner, row->name, value.text,
@@ -134,7 +133,7 @@ struct copied_settings group_config_plan(const struct group_config_input *input,
     const struct describe_configs_response_results *source = input->source;
     const struct group_planner planner = {input, source->resource_name, arena, findings};
     struct copied_settings changes = {.items = arena_need(arena, group_config_count(), sizeof(*changes.items))};
-    /* A group without any config may be a copy that an earlier release has made, or one that is being deleted. */
+    /* A group without any config may be a copy that was made without them, or one that is being deleted. */
     const bool follows = group_sets_any(source);
 
     ASSERT(source->error_code == ERROR_NONE);

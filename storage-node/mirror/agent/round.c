@@ -281,22 +281,15 @@ void round_change(struct round *round, const struct mirror_change *change)
 static void changes_ended(void *context)
 {
     struct round *round = context;
-    struct mirror_change *changes = (void *)round->change_list.data;
-    const bool upgraded = image_feature(round->image, STRING(FEATURE_INTEGRITY)) >= 1;
-    size_t kept = 0;
+    const struct mirror_change *changes = (void *)round->change_list.data;
 
     for (int32_t i = 0; i < round->changes.count; i++) {
-        struct mirror_change *change = &changes[i];
+        const struct mirror_change *change = &changes[i];
         const struct mirror_change_result *result = &round->changes.results[i];
         const struct string why =
             result->error_message.size > 0 ? result->error_message : string_of(kafka_error_name(result->error_code));
 
-        if (agent_fit_earlier_controller(change, result->error_code, upgraded)) {
-            changes[kept++] = *change;
-        } else if (change->operation == MIRROR_CONFIGURE_GROUP && result->error_code == ERROR_INVALID_REQUEST) {
-            findings_add(&round->findings, FINDING_NOTICE, "group_configs_wait", change->group_id,
-                         "its configs are copied when the controllers run this release");
-        } else if (result->error_code != ERROR_NONE) {
+        if (result->error_code != ERROR_NONE) {
             findings_add(&round->findings, finding_kind_of(result->error_code), "change_refused",
                          change->group_id.size > 0 ? change->group_id : change->topic,
                          "the controller has not carried out \"%s\": %.*s", mirror_operation_name(change->operation),
@@ -304,7 +297,7 @@ static void changes_ended(void *context)
         }
     }
     mirror_changes_deinit(&round->changes);
-    round->change_list.size = kept * sizeof(*changes);
+    buffer_clear(&round->change_list);
     work_ended(round);
 }
 

@@ -132,8 +132,7 @@ void round_query(struct round *round, bool local);
 void round_ask_status(struct round *round, bool local);
 /* Collects a change, which borrows what it points to. */
 void round_change(struct round *round, const struct mirror_change *change);
-/* Sends the collected changes. Those that fail become findings, except that one which
- * agent_fit_earlier_controller has changed stays for the next call. */
+/* Sends the collected changes. Those that fail become findings. */
 void round_send_changes(struct round *round);
 
 /* A step that must precede all requests to the source: waits for the link's file, and aborts if it is unusable. */

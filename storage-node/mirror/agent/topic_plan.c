@@ -6,7 +6,6 @@
 #include "common/base/integers.h"
 #include "common/config/cluster/queue_retention.h"
 #include "common/config/cluster/safe_defaults.h"
-#include "common/metadata/features.h"
 #include "common/metadata/records.h"
 #include "common/mirror/stored.h"
 #include "common/tier/tier.h"
@@ -258,8 +257,7 @@ static bool override_applies(const struct planner *planner, struct string key, s
         return can_be_managed(planner);
     }
     if (string_starts_with(key, STRING("confluent.")) && string_is(value, "true")) {
-        return link_brings_schemas(input) &&
-               image_feature(input->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_SCHEMA_VALIDATION;
+        return link_brings_schemas(input);
     }
     return planner->plan.tiered || !string_starts_with(key, STRING("local.retention."));
 }

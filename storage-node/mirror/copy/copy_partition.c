@@ -4,7 +4,6 @@
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
-#include "common/metadata/features.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/trace/trace.h"
@@ -138,9 +137,7 @@ static void copy_configure(struct copy *copy)
                                  .generation = topic.generation,
                                  .source_id = topic.source_id,
                                  .from_ms = topic.from_ms,
-                                 .cut_epoch = topic.cut_epoch,
-                                 .records_raises = image_feature(copier->image, STRING(FEATURE_INTEGRITY)) >=
-                                                   COPY_RAISES_RECORDED_LEVEL};
+                                 .cut_epoch = topic.cut_epoch};
 
     (void)mirror_partition_find(copier->image, name, partition->index, &config.partition);
     /* A snapshot can skip a promotion and a reversal, after which the source is another. */

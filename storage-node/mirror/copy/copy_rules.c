@@ -313,7 +313,7 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
 
 static bool awaits_raised_epoch(const struct copy_rules *rules)
 {
-    return rules->config.records_raises && rules->progress.raised_epoch > rules->config.partition.raised_epoch;
+    return rules->progress.raised_epoch > rules->config.partition.raised_epoch;
 }
 
 /* What a later leader could not find out by itself is stored before the log depends on it. */
@@ -631,8 +631,8 @@ static bool batches_match(const struct copy_rules *rules, const struct batch_hea
 {
     const struct batch_header *copy = &rules->last.header;
     const struct mirror_partition *stored = &rules->config.partition;
-    const bool may_be_raised = !rules->config.records_raises || source->partition_leader_epoch < 0 ||
-                               copy->partition_leader_epoch <= stored->raised_epoch;
+    const bool may_be_raised =
+        source->partition_leader_epoch < 0 || copy->partition_leader_epoch <= stored->raised_epoch;
     const bool raised = may_be_raised && copy->partition_leader_epoch > source->partition_leader_epoch &&
                         copy->base_offset >= int64_min(stored->cut_offset, stored->cut_end);
 
@@ -648,8 +648,6 @@ static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log
         verify_by_epoch(rules, log);
     } else if (batches_match(rules, first)) {
         set_verified(rules, log, first->partition_leader_epoch);
-        /* Records a raise by an earlier release, once the upgrade is complete. */
-        note_raised_epoch(rules, first->partition_leader_epoch, rules->last.header.partition_leader_epoch);
     } else {
         stop_diverged(rules, rules->last.header.base_offset, "the source has another batch at the last copied offset");
     }

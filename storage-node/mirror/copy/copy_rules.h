@@ -19,8 +19,6 @@
 #include "common/env/env.h"
 #include "common/mirror/mirror.h"
 
-/* The level of FEATURE_INTEGRITY for copy_config.records_raises. */
-#define COPY_RAISES_RECORDED_LEVEL 2
 /* How long the source's metadata must contradict the mirror's before that is believed: one broker's may be stale. */
 #define COPY_DOUBT_NS (THRESHOLD("mirror.doubt_ms", UINT64_C(10000), 5000, 10000) * NS_PER_MS)
 /* How long the source's end must stand still before a partition is drained. */
@@ -43,7 +41,6 @@ struct copy_config {
     struct uuid source_id;
     int64_t from_ms;
     int32_t cut_epoch;
-    bool records_raises; /* all servers keep `partition.raised_epoch`; otherwise any batch may have been raised */
     struct mirror_partition partition;
 };
 

@@ -346,7 +346,6 @@ void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char
                          const struct replica_set *join); /* whose log it shares; NULL: a new one */
 /* Calls `call`, a function of shared_wal.h, for each of them. */
 void replica_set_each_wal(const struct replica_set *set, void (*call)(struct shared_wal *wal));
-void replica_set_enable_wals(struct replica_set *set, bool enabled);
 bool replica_set_wals_idle(const struct replica_set *set);
 /* Blocks. Returns a bit for each directory whose last checkpoint has failed. */
 uint64_t replica_set_shut_wals(struct replica_set *set);

@@ -43,13 +43,6 @@ void replica_set_each_wal(const struct replica_set *set, void (*call)(struct sha
     }
 }
 
-void replica_set_enable_wals(struct replica_set *set, bool enabled)
-{
-    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {
-        shared_wal_enable(set->wals[i], enabled);
-    }
-}
-
 bool replica_set_wals_idle(const struct replica_set *set)
 {
     for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {

@@ -157,7 +157,7 @@ static void report_copies(struct rpc_request *request, const struct image *image
     const bool *named = tiering_named_topics(request, image);
 
     report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
-    for (size_t i = 0; i < image_topic_count(image) && tier_has_earlier_copies(image); i++) {
+    for (size_t i = 0; i < image_topic_count(image); i++) {
         const struct topic_image *topic = image_topic_at(image, i);
 
         if ((named == NULL || named[i]) && tier_has_copies(image, topic) &&

@@ -15,7 +15,7 @@ const struct rpc_feature *node_features(size_t *count)
         {.name = "transaction.version", .level_min = 0, .level_max = 2},
         {.name = FEATURE_DYNAMIC_QUORUM, .level_min = 0, .level_max = 1},
         {.name = FEATURE_INTEGRITY, .level_min = 0, .level_max = INTEGRITY_VERSION_MAX},
-        {.name = FEATURE_STORE, .level_min = 0, .level_max = STORE_VERSION_WITH_EARLIER_COPIES},
+        {.name = FEATURE_STORE, .level_min = 0, .level_max = STORE_VERSION_MAX},
         {.name = FEATURE_ACCESS, .level_min = 0, .level_max = 1},
         {.name = FEATURE_REGISTRY, .level_min = 0, .level_max = 1},
         {.name = FEATURE_DEFAULTS, .level_min = 0, .level_max = 1},

@@ -31,8 +31,7 @@ static struct string resource_problem(struct rpc_request *request,
         const struct incremental_alter_configs_request_resources_configs *change = &resource->configs[i];
 
         if (change->config_operation == OPERATION_SET && change->value.data != NULL) {
-            problem = group_config_passed_limit(config, shard_of_request(request)->image, change->name, change->value,
-                                                &request->arena);
+            problem = group_config_passed_limit(config, change->name, change->value, &request->arena);
         }
     }
     return problem;

@@ -45,8 +45,6 @@ static void sender_retry(struct log_start_sender *sender)
     sender->done(sender->request, sender->changes);
 }
 
-/* A controller of an earlier release ignores the offsets and returns no errors. The replicas' checkpoints then keep
- * them, as they did with that release. */
 static void sender_take_results(struct log_start_sender *sender, const struct alter_partition_response *response)
 {
     for (int32_t i = 0; i < sender->sent_count; i++) {

@@ -10,7 +10,7 @@ struct log_start_change {
     struct log_start_change *next; /* NULL: the last one */
     struct topic_partition partition;
     struct log_start start; /* with the epoch in which this node leads */
-    int16_t error;          /* the result, for the client; 0: committed, or the controller is of an earlier release */
+    int16_t error;          /* the result, for the client; 0: committed */
 };
 
 /* Sends `changes`, a list in the request's arena, from the first shard. It tries at least once, and repeats until the

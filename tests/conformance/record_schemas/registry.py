@@ -70,11 +70,8 @@ class Open(RegistryCluster):
                           'unclean.leader.election.enable=true'))):
             expect_in(words, 'schema registry', self.refusal(*words.split()))
         with Connection(self.profile('controllers')) as connection:
-            downgrade = connection.ask('UpdateFeatures', 1, feature_updates=[
-                {'feature': 'millrace.registry.version', 'max_version_level': 0, 'upgrade_type': 2}])
             replaced = connection.ask('AlterConfigs', 2, resources=[{'resource_type': 2, 'resource_name': '_schemas'}])
         expect_in('a replacement of all configs', 'schema registry', str(replaced))
-        expect_in('a downgrade', 'schema release', downgrade['error_message'])
 
     def an_unmarked_topic_is_read_only(self):
         refused, highest = Error(42205, 'schema adopt'), self.client().register('marked', record('Marked'))

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from .cluster import Cluster
-from .failures import PATIENCE_S, Failed
+from .failures import PATIENCE_S, Failed, wait_for
 from .workplace import clean_environment
 
 ACTIVE, REGISTERED, MIGRATED = "became_active_controller", "node_registered", "metadata_migrated"
@@ -116,8 +116,14 @@ def interrupt(cluster: Cluster, generator: random.Random) -> None:
         print(f"{Path(cluster.directory).name}: killed {f'after {MIGRATED}' if migrated else moment}", flush=True)
 
 
+def has_current_formats(cluster: Cluster) -> bool:
+    levels = {row["name"]: row["level"] for row in cluster.json("upgrade", "--dry-run")["features"]}
+    return levels.get("metadata.version", 0) >= 36 and levels.get("millrace.store.version", 0) >= 3
+
+
 def start_fixture(cluster: Cluster) -> None:
     """Starts a cluster that has just been unpacked."""
     if Interruptions.generator:
         interrupt(cluster, Interruptions.generator)
     cluster.up()
+    wait_for(lambda: has_current_formats(cluster), "the levels of the formats are not raised")

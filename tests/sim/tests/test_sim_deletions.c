@@ -212,6 +212,7 @@ static void an_import_ages_from_its_append_on_every_replica(void **state)
 {
     (void)state;
     begin(NODES, CREATE_TIME);
+    kafka_client_bootstrap(&rig.client, string_of(sim_process_name(node(0))), CLUSTER_NODE_PORT);
     cluster_stop(rig.scene.cluster, node(2));
     settle();
     produce(&rig, 0, RECORDS, 0);

@@ -531,49 +531,6 @@ static void a_consumer_that_polls_rarely_and_never_waits_gets_records(void **sta
     assert_true(delivered);
 }
 
-/* Makes the group coordinator see the first node's registration with another highest metadata.version. */
-static void pretend_release(struct rig *rig, int16_t level_max)
-{
-    const struct image *image = cluster_node_running(rig->cluster, coordinator(rig, COORDINATOR_KEY_GROUP))->image;
-    struct feature_range_image *feature = image_broker_at(image, 0)->features;
-
-    while (!string_is(feature->name, FEATURE_METADATA_VERSION)) {
-        feature++;
-    }
-    feature->level_max = level_max;
-}
-
-static void a_seek_that_keeps_records_is_refused_beside_a_node_of_release_3(void **state)
-{
-    struct rig *rig = *state;
-    struct share_state_batch passed = {
-        .first_offset = 6, .last_offset = 14, .delivery_state = DELIVERY_ACKNOWLEDGED, .delivery_count = 1};
-    struct share_state due = SHARE_STATE_NONE;
-
-    pretend_release(rig, METADATA_VERSION_WITH_WAL);
-    assert_int_equal(reset(rig, 12), ERROR_NONE); /* the group has no state */
-    assert_int_equal(reset(rig, 10), ERROR_NONE); /* nothing is scheduled */
-    assert_int_equal(reset(rig, 15), ERROR_NONE);
-
-    /* A scheduled record has come due at offset 5. */
-    const unsigned node = coordinator(rig, COORDINATOR_KEY_SHARE);
-
-    due.leader_epoch = 0;
-    due.state_epoch = ask_state(rig, node, SHARE_STATE_SUMMARIZE, 0, due).state.state_epoch;
-    due.start_offset = 5;
-    due.delivery_complete_count = 9;
-    due.batches = &passed;
-    due.batch_count = 1;
-    due.progress.furthest_start = 15;
-    assert_int_equal(ask_state(rig, node, SHARE_STATE_READ, 0, due).error, ERROR_NONE);
-    assert_int_equal(ask_state(rig, node, SHARE_STATE_WRITE, 0, due).error, ERROR_NONE);
-    assert_int_equal(reset(rig, 10), ERROR_POLICY_VIOLATION);
-    assert_offsets(rig, 0, 5, RECORDS - 5 - 9);
-    pretend_release(rig, METADATA_VERSION_MAX);
-    assert_int_equal(reset(rig, 10), ERROR_NONE);
-    assert_offsets(rig, 0, 5, RECORDS - 5 - 4);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -583,7 +540,6 @@ int main(void)
         TEST(a_deposed_share_coordinator_neither_writes_nor_reads),
         TEST(other_kinds_refuse_the_id_of_an_empty_share_group),
         TEST(a_damaged_header_that_ends_a_slice_too_early_acquires_nothing),
-        TEST(a_seek_that_keeps_records_is_refused_beside_a_node_of_release_3),
         TEST(a_share_partition_is_not_idle_while_a_fetch_waits),
         TEST(a_consumer_that_polls_rarely_and_never_waits_gets_records),
     };

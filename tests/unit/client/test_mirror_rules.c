@@ -208,10 +208,6 @@ static void an_acceptance_covers_no_larger_or_other_loss(void **state)
     findings[1].loss = 6;
     assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DIFFERS);
     assert_false(mirror_differences_pass(&scene.view.links[0].differences));
-    /* The node that checks may run an earlier release than the agent. */
-    assert_int_equal(
-        mirror_differences_of(&scene.view, scene.view.links, &(struct mirror_task_result){0}, &scene.arena).unaccepted,
-        1);
     mirror_differences_narrow(&scene.view.links[0].differences, &(struct mirror_pattern){.text = STRING("b*")}, 1);
     assert_true(mirror_differences_pass(&scene.view.links[0].differences));
     arena_deinit(&scene.arena);
@@ -287,8 +283,6 @@ static void a_check_that_skipped_a_new_mirror_is_stale(void **state)
 static void a_cutover_covers_the_whole_link(void **state)
 {
     struct mirror_pattern pattern = {.text = STRING("order*")};
-    struct mirror_task_result_topics rows[] = {
-        {.name = STRING("orders")}, {.name = STRING("orders-eu")}, {.name = STRING("payments")}};
     struct scene scene;
 
     (void)state;
@@ -297,13 +291,6 @@ static void a_cutover_covers_the_whole_link(void **state)
     scene.link.topics = &pattern;
     scene.link.topics_count = 1;
     (void)link_figures(&scene);
-    /* The check of an earlier release has only rows. */
-    const struct mirror_differences list = mirror_differences_of(
-        &scene.view, scene.view.links, &(struct mirror_task_result){.topics = rows, .topics_count = 3}, &scene.arena);
-
-    assert_int_equal(list.count, 1);
-    assert_string_equal(list.items[0].name.data, "topic_left_behind:orders-eu");
-    assert_int_equal(list.state, MIRROR_COMPARISON_UNKNOWN);
     assert_true(mirror_needs_seal(&scene.view, true));
     assert_false(mirror_needs_seal(&scene.view, false));
     assert_int_equal(mirror_state_changes(&scene.view, MIRROR_PROMOTE, &scene.arena).count, 1);

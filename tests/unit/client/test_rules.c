@@ -8,7 +8,6 @@
 
 #include "common/client/reset.h"
 #include "common/client/subscriptions.h"
-#include "common/metadata/seek_guard.h"
 #include "wire/api_keys.h"
 #include "wire/streams_group_describe.h"
 
@@ -123,43 +122,6 @@ static void a_streams_group_also_reads_its_repartition_topics(void **state)
     buffer_deinit(&topics);
 }
 
-static void only_a_seek_that_keeps_records_waits_for_an_upgrade(void **state)
-{
-    static const struct {
-        int64_t offset, start, scheduled, waiting, dropped;
-        bool needs_keeping;
-    } cases[] = {
-        {5, 9, 1, 0, 0, true},   /* backwards */
-        {5, 9, 1, 0, -1, true},  /* the same at a leader of release 3 */
-        {9, 9, 1, 0, 0, true},   /* to the start offset */
-        {5, 9, 0, 4, 0, false},  /* nothing is scheduled */
-        {5, 9, 0, 4, -1, false}, /* the same at a leader of release 3 */
-        {0, 9, 1, 0, 0, false},  /* all records are read again */
-        {5, -1, 0, 0, 0, false}, /* no member has fetched */
-        {5, 2, 0, 1, 0, true},   /* backwards, over a record that has come due */
-        {9, 2, 1, 7, 8, false},  /* forwards, and the preview counts the loss */
-        {9, 2, 1, 7, -1, true},  /* a leader of release 3 does not tell the direction */
-        {9, 2, 0, 7, -1, false},
-    };
-    struct share_acknowledge_request_topics_partitions_seek seek = {.drop_scheduled = false};
-
-    (void)state;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        const struct share_acknowledge_response_responses_partitions_counts counts = {
-            .start_offset = cases[i].start, .scheduled = cases[i].scheduled, .waiting = cases[i].waiting};
-
-        seek.start_offset = cases[i].offset;
-        assert_int_equal(seek_guard_needs_keeping(seek, &counts, cases[i].dropped), cases[i].needs_keeping);
-    }
-    assert_true(seek_guard_needs_keeping(seek, NULL, -1));
-    seek.drop_scheduled = true;
-    assert_false(seek_guard_needs_keeping(seek, NULL, -1));
-    assert_true(seek_guard_release_drops(STRING("metadata.version"), 33));
-    assert_true(seek_guard_release_drops(STRING("metadata.version"), 34));
-    assert_false(seek_guard_release_drops(STRING("metadata.version"), 35));
-    assert_false(seek_guard_release_drops(STRING("metadata.version"), 30)); /* Apache Kafka */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -167,7 +129,6 @@ int main(void)
         cmocka_unit_test(a_total_with_an_unknown_part_is_unknown),
         cmocka_unit_test(a_reset_says_what_it_clamps_skips_and_repeats),
         cmocka_unit_test(a_streams_group_also_reads_its_repartition_topics),
-        cmocka_unit_test(only_a_seek_that_keeps_records_waits_for_an_upgrade),
     };
 
     return cmocka_run_group_tests_name("client rules", tests, NULL, NULL);

@@ -80,6 +80,36 @@ static void a_new_cluster_finalizes_its_features(void **state)
     assert_int_equal(response->finalized_features_epoch, image_offset(image_of(fixture)));
 }
 
+static int16_t register_as(struct fixture *fixture, const char *software, const char *version)
+{
+    struct api_versions_request introduction;
+    struct broker_registration_request request;
+
+    api_versions_request_init(&introduction);
+    introduction.client_software_name = string_of(software);
+    introduction.client_software_version = string_of(version);
+    (void)client_call(&fixture->client, API_API_VERSIONS, 4, &introduction);
+    broker_registration_request_init(&request);
+    const struct broker_registration_response *response =
+        client_call(&fixture->client, API_BROKER_REGISTRATION, 4, &request);
+
+    return response->error_code;
+}
+
+/* The request names no cluster, which is the next thing that is checked. */
+static void a_node_below_the_floor_is_refused(void **state)
+{
+    struct fixture *fixture = *state;
+    const int64_t offset = image_offset(image_of(fixture));
+
+    assert_int_equal(register_as(fixture, "millrace", "0.7.0"), ERROR_UNSUPPORTED_VERSION);
+    assert_int_equal(register_as(fixture, "millrace", "0.1.0"), ERROR_UNSUPPORTED_VERSION);
+    assert_int_equal(register_as(fixture, "millrace", "0.8.0"), ERROR_INCONSISTENT_CLUSTER_ID);
+    assert_int_equal(register_as(fixture, "millrace", "0.10.0"), ERROR_INCONSISTENT_CLUSTER_ID);
+    assert_int_equal(register_as(fixture, "another", "0.1.0"), ERROR_INCONSISTENT_CLUSTER_ID);
+    assert_int_equal(image_offset(image_of(fixture)), offset);
+}
+
 static void a_broker_registers_and_is_unfenced_by_a_heartbeat_that_has_read_it(void **state)
 {
     struct fixture *fixture = *state;
@@ -567,6 +597,7 @@ int main(void)
         TEST(a_broker_that_is_heard_of_stays_unfenced),
         TEST(a_broker_that_comes_again_writes_nothing_and_is_heard_of),
         TEST(a_topic_is_answered_when_it_is_committed),
+        TEST(a_node_below_the_floor_is_refused),
         TEST(pipelined_writes_see_each_other),
         TEST(replaying_the_fetched_log_gives_the_same_image),
         TEST(a_fetch_at_the_end_waits_for_the_next_batch),

@@ -158,14 +158,9 @@ struct history {
 /* The follower has five copied records, and the leader three. Returns the follower's log end offset afterwards. */
 static int64_t end_after_promotion(struct history history)
 {
-    struct feature_level_record *feature = record_list_add(&leader.maker.records, METADATA_FEATURE_LEVEL_RECORD);
     struct partition_role role = role_under(OTHER_ID, EPOCH + 1);
     struct buffer records = {0};
 
-    feature->name = STRING(FEATURE_INTEGRITY);
-    feature->feature_level = 1;
-    maker_apply(&leader.maker);
-    replica_fetchers_set_image(leader.fetchers, leader.maker.image);
     leader.fixture->set.options.take_over = take_over;
     add_batch(&records, 0, EPOCH, 3);
     add_batch(&records, 3, EPOCH, 2);

@@ -388,7 +388,7 @@ static void a_power_cut_around_a_truncation_never_mixes_old_and_new(void **state
     tell_points("power cut around a truncation", at - 1);
 }
 
-/* A power cut may leave the name of the second file and not that of the first. */
+/* A power cut may leave the name of the second file, and not that of the first or of any mark. */
 static void a_log_that_may_have_lost_its_head_says_so(void **state)
 {
     static const struct {
@@ -406,6 +406,7 @@ static void a_log_that_may_have_lost_its_head_says_so(void **state)
     world_stop(world);
     assert_int_equal(disk_remove(&world->memory.disk, world_path("00000000000000000000.log")), STATUS_OK);
     for (size_t i = 0; i < ARRAY_COUNT(starts); i++) {
+        world_remove_marks(world);
         world->kept = starts[i].kept;
         world->recovery_point = starts[i].recovery_point;
         world_open(world, starts[i].clean);

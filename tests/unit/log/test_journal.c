@@ -354,7 +354,7 @@ static void a_log_at_rest_is_taken_as_the_stop_left_it(void **state)
         world_stop(world);
         reads = world->faults.reads;
         world_open(world, round < 2);
-        assert_true(round >= 2 || world->faults.reads - reads == 2); /* whose it is, the file of epochs */
+        assert_true(round >= 2 || world->faults.reads - reads == 3); /* its owner, its epochs and its first batch */
         check_at_rest(world, end);
         if (round == 1) {
             world->kept = true; /* killed before anything was written */

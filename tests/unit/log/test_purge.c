@@ -224,7 +224,6 @@ static void a_segment_from_before_its_compaction_is_damage(void **state)
     uint8_t *before;
     size_t size;
 
-    world->config.integrity = true;
     partition_log_configure(world->log, &world->config);
     put(world, "aaab");
     seal(world);

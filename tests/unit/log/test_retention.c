@@ -187,8 +187,8 @@ static void on_a_full_disk_files_go_without_being_renamed(void **state)
     struct world *world = *state;
 
     fill_segments(world);
-    /* The first call renames the oldest .log. */
-    world->faults.fail_at = world->faults.calls + 1;
+    /* The first call renames the start mark, and the second the oldest .log. */
+    world->faults.fail_at = world->faults.calls + 2;
     world->faults.fail_with = STATUS_NO_SPACE;
     assert_int_equal(partition_log_delete_before(world->log, 8, 20), STATUS_OK);
     assert_true(world->faults.failed);

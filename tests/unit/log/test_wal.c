@@ -62,17 +62,14 @@ static void large_writes_sync_their_segment(void **state)
 
 static void a_disabled_log_leaves_no_file(void **state)
 {
-    (void)state;
-    for (int by_setting = 0; by_setting < 2; by_setting++) {
-        struct wal_world *node = wal_world_create(1, 1 << 20);
+    struct wal_world *node = wal_world_create(1, 1 << 20);
 
-        node->file_bytes = by_setting != 0 ? 0 : node->file_bytes;
-        assert_true(wal_world_start(node));
-        shared_wal_enable(node->wals[0], by_setting != 0);
-        append_rounds(node, 5);
-        assert_int_equal(wal_files(node) + permits(node), 0);
-        finish(node);
-    }
+    (void)state;
+    node->file_bytes = 0;
+    assert_true(wal_world_start(node));
+    append_rounds(node, 5);
+    assert_int_equal(wal_files(node) + permits(node), 0);
+    finish(node);
 }
 
 static void other_durability_classes_do_not_use_it(void **state)
@@ -607,9 +604,9 @@ static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state
 
     (void)state;
     append_rounds(node, 1);
-    shared_wal_enable(node->wals[0], false);
+    node->wals[0]->enabled = false;
     wal_append(node, partition, SMALL);
-    shared_wal_enable(node->wals[0], true);
+    node->wals[0]->enabled = true;
     wal_append(node, partition, SMALL);
     wal_world_step(node, 3); /* the last job: the frame's */
     wal_world_step(node, 0); /* its completion */

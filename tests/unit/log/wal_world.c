@@ -374,10 +374,6 @@ bool wal_world_start(struct wal_world *node)
         node->replayed.bytes += result.bytes;
         node->replayed.damaged |= result.damaged;
     }
-    for (size_t i = 0; i < node->loops * WAL_DIRECTORIES && good; i++) {
-        shared_wal_enable(node->wals[i], true);
-        shared_wal_use_witnesses(node->wals[i]);
-    }
     for (size_t i = 0; i < node->count && good; i++) {
         good = open_partition(node, &node->partitions[i], false);
     }

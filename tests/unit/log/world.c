@@ -451,6 +451,24 @@ void world_check_contents(struct world *world)
     }
 }
 
+static void collect_mark(void *marks, const char *name, enum disk_kind kind UNUSED)
+{
+    if (strstr(name, ".millrace_first.") == name || strstr(name, ".millrace_start.") == name) {
+        buffer_append(marks, name, strlen(name) + 1);
+    }
+}
+
+void world_remove_marks(struct world *world)
+{
+    struct buffer marks = {0};
+
+    assert_int_equal(disk_list(&world->memory.disk, WORLD_DIRECTORY, collect_mark, &marks), STATUS_OK);
+    for (size_t at = 0; at < marks.size; at += strlen((char *)marks.data + at) + 1) {
+        assert_int_equal(disk_remove(&world->memory.disk, world_path((char *)marks.data + at)), STATUS_OK);
+    }
+    buffer_deinit(&marks);
+}
+
 const char *world_path(const char *name)
 {
     static char path[DISK_PATH_MAX];

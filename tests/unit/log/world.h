@@ -111,6 +111,8 @@ void world_check_contents(struct world *world);
 struct bytes slice_take(struct log_slice *slice);
 /* The path of a file in the partition's directory, in a static buffer. */
 const char *world_path(const char *name);
+/* Removes the start mark and the marks of the segments from a stopped log. */
+void world_remove_marks(struct world *world);
 /* Forgets what was sent at and behind `offset`. */
 void world_forget_from(struct world *world, int64_t offset);
 /* Files in the partition's directory whose name ends with `ending`. */

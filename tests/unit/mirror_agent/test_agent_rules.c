@@ -271,25 +271,6 @@ static void the_losses_of_a_large_link_have_the_same_names_in_any_order(void **s
     findings_deinit(&backwards);
 }
 
-static void an_earlier_controller_gets_a_mirror_without_its_initial_configs(void **state)
-{
-    struct mirror_change_configs configs[] = {{.name = STRING("min.insync.replicas")},
-                                              {.name = STRING("retention.ms")}};
-    struct mirror_change change = {.operation = MIRROR_CREATE, .configs = configs, .configs_count = 2};
-
-    (void)state;
-    assert_false(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, true));
-    assert_false(agent_fit_earlier_controller(&change, ERROR_NOT_CONTROLLER, false));
-    assert_true(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, false));
-    assert_int_equal(change.configs_count, 1);
-    assert_string_equal(configs[0].name.data, "retention.ms");
-    assert_false(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, false));
-    change.operation = MIRROR_CONFIGURE;
-    configs[change.configs_count++].name = STRING("schema.registry.managed");
-    assert_true(agent_fit_earlier_controller(&change, ERROR_INVALID_CONFIG, true));
-    assert_int_equal(change.configs_count, 1);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -305,7 +286,6 @@ int main(void)
         TEST(findings_of_one_kind_are_limited_and_all_are_counted),
         TEST(losses_beyond_the_limit_are_one_loss_that_changes_with_them),
         TEST(the_losses_of_a_large_link_have_the_same_names_in_any_order),
-        TEST(an_earlier_controller_gets_a_mirror_without_its_initial_configs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

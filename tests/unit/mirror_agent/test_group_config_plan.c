@@ -62,8 +62,6 @@ static int setup(void **state)
     maker_add_topic(&fixture->maker, "dlq.local", LOCAL_ID, 1, 1);
     mirror_topic_store(&fixture->maker.records, fixture->maker.image, &mirror);
     set_feature(fixture, FEATURE_SHARE_GROUPS, SHARE_VERSION_WITH_DEAD_LETTERS);
-    set_feature(fixture, FEATURE_ACCESS, 1);
-    set_feature(fixture, FEATURE_INTEGRITY, 1);
     fixture->link.name = mirror.link;
     return config_read(node_config_schema(), &inputs, &fixture->config, &problem) != STATUS_OK;
 }

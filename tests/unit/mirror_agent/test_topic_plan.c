@@ -238,11 +238,8 @@ static void validation_is_copied_only_with_the_schemas_of_the_source(void **stat
 {
     struct fixture *fixture = *state;
     const struct mirror_topic schemas = {.name = STRING("_schemas"), .link = STRING("old"), .state = MIRROR_COPYING};
-    struct feature_level_record *version = record_list_add(&fixture->maker.records, METADATA_FEATURE_LEVEL_RECORD);
 
     fixture->link = (struct mirror_link){.name = schemas.link, .overrides = true};
-    version->name = STRING(FEATURE_METADATA_VERSION);
-    version->feature_level = METADATA_VERSION_WITH_SCHEMA_VALIDATION;
     maker_add_topic(&fixture->maker, "_schemas", 1, 1, 1);
     maker_apply(&fixture->maker);
     assert_int_equal(plan_with(fixture, "confluent.value.schema.validation", "true", OWN).changes.count, 0);

@@ -48,7 +48,6 @@ static int setup(void **state)
 
     scene->config = (struct copy_config){
         .state = MIRROR_COPYING, .generation = 1, .source_id = {{7}}, .from_ms = -1, .cut_epoch = -1};
-    scene->config.records_raises = true;
     mirror_partition_init(&scene->config.partition);
     scene->log = (struct copy_log){.leader_epoch = OWN_EPOCH,
                                    .last_epoch = -1,

@@ -287,9 +287,6 @@ static void test_unknown_outcome_counts_until_it_is_known(void **given)
     followers_proposal_failed(state->followers, ISR_REFUSED, 6);
     assert_int_equal(committed(state, 30, 20, MIN_ISR), 20);
     assert_true(wishes(state, 30, 20, 6));
-    followers_proposal_failed(state->followers, ISR_UNCHANGED, 7);
-    assert_int_equal(committed(state, 30, 20, MIN_ISR), 30);
-    assert_false(wishes(state, 30, 30, 8));
 }
 
 /* The controllers refuse a whole ISR for one who may not be in it. */
@@ -566,20 +563,6 @@ static void test_a_follower_that_cannot_arrive_in_time_is_not_awaited(void **giv
     assert_int_equal(fetch_at(state, 42100, 42000, 42000), 225);
 }
 
-static void test_an_earlier_release_is_awaited_only_after_short_laps(void **given)
-{
-    struct state *state = return_after_outage(given);
-    struct leader_state leader = steady_leader(15000);
-
-    hear_as(state, 3, 10000, &leader);
-    leader = steady_leader(20000);
-    hear_as(state, 3, 15000, &leader);
-    assert_int_equal(followers_deadline(state->followers, leader.now_ns), 20025 * MS);
-    leader = steady_leader(20300);
-    hear_as(state, 3, 20000, &leader);
-    assert_int_equal(followers_deadline(state->followers, leader.now_ns), 20925 * MS);
-}
-
 static void test_a_fenced_follower_is_not_awaited(void **given)
 {
     struct state *state = return_after_outage(given);
@@ -728,7 +711,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_distant_follower_is_awaited_for_two_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_with_a_backlog_is_not_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_follower_that_cannot_arrive_in_time_is_not_awaited, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_earlier_release_is_awaited_only_after_short_laps, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_backlog_ends_the_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_fenced_follower_is_not_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(test_fetches_during_a_slow_sync_are_no_backlog, setup, teardown),

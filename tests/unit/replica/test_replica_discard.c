@@ -230,7 +230,6 @@ static void a_log_that_is_opened_again_keeps_its_start(void **state)
     struct fixture *fixture = *state;
 
     fixture->log.segment_bytes = 250;
-    fixture->log.integrity = true;
     fixture->log.durability = DURABILITY_MEMORY; /* so that there is no recovery point */
     struct partition *partition = write_log(fixture);
     const struct partition_role role = role_of(1, 3);

@@ -40,7 +40,6 @@ struct server {
     struct rpc_server *rpc;
     struct rpc_client *next; /* NULL: it handles requests itself */
     struct membership members;
-    bool old; /* of a release without Envelope */
 };
 
 struct fixture {
@@ -94,7 +93,6 @@ static void handle(struct rpc_request *request)
 
 static void handle_api_versions(struct rpc_request *request);
 
-/* The last two are what a server of an older release does not list. */
 static const struct rpc_route ROUTES[] = {
     TEST_ROUTE(API_PRODUCE, 3, 9, handle, rpc_for_clients),
     TEST_ROUTE(API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody),
@@ -108,9 +106,7 @@ static const struct rpc_route ROUTES[] = {
 
 static void handle_api_versions(struct rpc_request *request)
 {
-    const struct server *server = request->service;
-
-    rpc_answer_api_versions(request, ROUTES, ARRAY_COUNT(ROUTES) - (server->old ? 2 : 0), NULL, 0, -1, STRING("c"), 1);
+    rpc_answer_api_versions(request, ROUTES, ARRAY_COUNT(ROUTES), NULL, 0, -1, STRING("c"), 1);
     rpc_request_complete(request);
 }
 
@@ -316,17 +312,6 @@ static void a_sender_is_a_member_only_if_every_server_agrees(void **state)
     assert_int_equal(delete_users(fixture, connect_as(fixture, NODE, "alice", "any"), "root", 1), DENIED);
 }
 
-static void forwarding_without_an_envelope_lends_no_membership(void **state)
-{
-    struct fixture *fixture = *state;
-    struct rpc_client *alice = connect_as(fixture, NODE, "alice", "any");
-
-    fixture->servers[ACTIVE].old = true;
-    chain(fixture);
-    assert_int_equal(delete_users(fixture, alice, "bob", 1), ERROR_NONE);
-    assert_int_equal(delete_users(fixture, alice, "root", 1), DENIED);
-}
-
 static void large_records_are_relayed_whole(void **state)
 {
     static const uint8_t records[100000] = {[99999] = 42};
@@ -445,7 +430,6 @@ int main(void)
         TEST(only_members_send_envelopes),
         TEST(the_principal_survives_both_hops),
         TEST(a_sender_is_a_member_only_if_every_server_agrees),
-        TEST(forwarding_without_an_envelope_lends_no_membership),
         TEST(acls_apply_if_any_server_on_the_path_has_an_authorizer),
         TEST(an_open_connection_follows_the_settings_of_the_cluster),
         TEST(a_relayed_write_is_not_checked_again_without_an_authorizer),

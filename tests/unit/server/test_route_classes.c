@@ -353,12 +353,8 @@ static struct rpc_rule node_rule(struct fixture *fixture, int16_t key, void *bod
 static void a_mirror_task_needs_alter_on_the_cluster(void **state)
 {
     struct fixture *fixture = *state;
-    struct feature_level_record *level = record_list_add(&fixture->box.maker.records, METADATA_FEATURE_LEVEL_RECORD);
     struct incremental_alter_configs_request request = {.mirror_task_count = 0};
 
-    level->name = STRING(FEATURE_METADATA_VERSION);
-    level->feature_level = METADATA_VERSION_WITH_MIRRORS;
-    box_tell(&fixture->box);
     assert_int_equal(node_rule(fixture, API_INCREMENTAL_ALTER_CONFIGS, &request).needs[0].operation, 0);
     request.mirror_task_count = 1;
     assert_int_equal(node_rule(fixture, API_INCREMENTAL_ALTER_CONFIGS, &request).needs[0].operation, ACL_ALTER);

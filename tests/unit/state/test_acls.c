@@ -305,31 +305,6 @@ static void an_allow_counts_for_some_topic_unless_a_deny_covers_all_of_it(void *
     assert_false(may_write_some_topic(*state, topic_acl(ACL_DENY, ACL_LITERAL, "*")));
 }
 
-static int16_t lower_metadata_version(struct fixture *fixture)
-{
-    struct update_features_request_feature_updates row = {.feature = STRING(FEATURE_METADATA_VERSION),
-                                                          .max_version_level = METADATA_VERSION_WITH_USERS,
-                                                          .upgrade_type = 3};
-    struct update_features_response response;
-
-    feature_table_update(decide(fixture), 2,
-                         &(struct update_features_request){.feature_updates_count = 1, .feature_updates = &row},
-                         &response);
-    commit(fixture);
-    return response.error_code;
-}
-
-static void acls_need_the_metadata_version(void **state)
-{
-    const struct acl acl = topic_acl(ACL_ALLOW, ACL_LITERAL, "a");
-
-    assert_int_equal(create(*state, &acl, 1), ERROR_NONE);
-    assert_int_equal(lower_metadata_version(*state), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(remove_acls(*state, &acl, 1).matching_acls_count, 1);
-    assert_int_equal(lower_metadata_version(*state), ERROR_NONE);
-    assert_int_equal(create(*state, &acl, 1), ERROR_UNSUPPORTED_VERSION);
-}
-
 static int set_up(void **state)
 {
     const int failed = fixture_setup(state);
@@ -348,7 +323,6 @@ int run_acl_tests(void)
         TEST(an_invalid_item_fails_alone),
         TEST(any_spelling_of_an_address_matches),
         TEST(an_allow_counts_for_some_topic_unless_a_deny_covers_all_of_it),
-        TEST(acls_need_the_metadata_version),
     };
 
     return cmocka_run_group_tests_name("acls", tests, NULL, NULL);

@@ -112,24 +112,10 @@ static void values_that_contradict_each_other_are_refused(void **state)
     assert_int_equal(alter(fixture, CONFIG_TOPIC, "a", "max.compaction.lag.ms", SET, "999"), ERROR_NONE);
 }
 
-static int16_t change_metadata_version(struct fixture *fixture, int16_t level, bool downgrade)
-{
-    struct update_features_request_feature_updates row = {
-        .feature = STRING(FEATURE_METADATA_VERSION), .max_version_level = level, .upgrade_type = downgrade ? 2 : 1};
-    struct update_features_response response;
-
-    feature_table_update(decide(fixture), 2,
-                         &(struct update_features_request){.feature_updates_count = 1, .feature_updates = &row},
-                         &response);
-    commit(fixture);
-    return response.error_code;
-}
-
-static void schema_validation_needs_nodes_that_know_it(void **state)
+static void schema_validation_is_checked_and_takes_effect(void **state)
 {
     static const char key[] = "confluent.key.schema.validation";
     static const char strategy[] = "confluent.key.subject.name.strategy";
-    const int16_t level = METADATA_VERSION_WITH_SCHEMA_VALIDATION;
     struct fixture *fixture = *state;
 
     start_nodes(fixture, 1);
@@ -144,12 +130,6 @@ static void schema_validation_needs_nodes_that_know_it(void **state)
                      ERROR_NONE);
     assert_int_equal(effective(fixture, "a", -1).key_subject, SUBJECT_TOPIC_RECORD_NAME);
     assert_int_equal(effective(fixture, "a", -1).value_subject, SUBJECT_UNCHECKED);
-    assert_int_equal(change_metadata_version(fixture, level - 1, true), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(alter(fixture, CONFIG_TOPIC, "a", key, SET, "false"), ERROR_NONE);
-    assert_int_equal(change_metadata_version(fixture, level - 1, true), ERROR_NONE);
-    assert_int_equal(alter(fixture, CONFIG_TOPIC, "a", key, SET, "true"), ERROR_INVALID_CONFIG);
-    assert_int_equal(change_metadata_version(fixture, level, false), ERROR_NONE);
-    assert_int_equal(alter(fixture, CONFIG_TOPIC, "a", key, SET, "true"), ERROR_NONE);
 }
 
 static void check_never_compacted(struct fixture *fixture, const char *topic, const char *key)
@@ -634,15 +614,7 @@ static void a_policy_needs_its_feature_and_spares_copies(void **state)
     struct create_topics_response response;
 
     start_nodes(fixture, 1);
-    for (int16_t level = 0; level <= 1; level++) {
-        struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
-
-        record->name = STRING(FEATURE_ACCESS);
-        record->feature_level = level;
-        commit(fixture);
-        assert_int_equal(alter(fixture, CONFIG_BROKER, "", "topic.policy.replicas.min", SET, "3"),
-                         level == 0 ? ERROR_INVALID_CONFIG : ERROR_NONE);
-    }
+    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "topic.policy.replicas.min", SET, "3"), ERROR_NONE);
     for (int kind = 0; kind < 4; kind++) {
         struct decision decision = *decide(fixture);
 
@@ -662,7 +634,7 @@ int run_config_tests(void)
         TEST(single_keys_are_set_and_deleted),
         TEST(lists_are_appended_to_and_subtracted_from),
         TEST(values_that_contradict_each_other_are_refused),
-        TEST(schema_validation_needs_nodes_that_know_it),
+        TEST(schema_validation_is_checked_and_takes_effect),
         TEST(no_setting_compacts_scheduled_records_or_dead_letters),
         TEST(a_long_list_costs_little_more_than_its_text),
         TEST(wrong_resources_keys_and_operations_are_refused),

@@ -2,6 +2,8 @@
 #include "tests/unit/state/fixture.h"
 
 #include "common/metadata/min_isr.h"
+#include "common/mirror/mirror.h"
+#include "controller/state/migration.h"
 #include "controller/state/partitions/eligible_leaders.h"
 #include "controller/state/restore.h"
 
@@ -31,7 +33,7 @@ static void levels_go_up_when_every_node_can_follow(void **state)
     assert_int_equal(update(fixture, FEATURE_ELIGIBLE_LEADERS, 0, 1), ERROR_INVALID_UPDATE_VERSION);
     assert_int_equal(update(fixture, FEATURE_ELIGIBLE_LEADERS, 0, 2), ERROR_NONE);
     commit(fixture);
-    /* A node of an earlier release joins, which knows nothing of it. */
+    /* A node of the previous release joins, which knows nothing of it. */
     request = registration_of(fixture, 2, 2);
     request.features[1] = request.features[--request.features_count];
     broker_table_register(&fixture->decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
@@ -53,8 +55,9 @@ static void unknown_features_and_levels_are_refused(void **state)
     assert_int_equal(update(fixture, FEATURE_ELIGIBLE_LEADERS, 2, 1), ERROR_INVALID_UPDATE_VERSION);
     assert_int_equal(update(fixture, FEATURE_ELIGIBLE_LEADERS, -1, 2), ERROR_INVALID_UPDATE_VERSION);
     assert_int_equal(update(fixture, FEATURE_ELIGIBLE_LEADERS, 1, 4), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_MIN - 1, 3),
+    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_MAX - 1, 3),
                      ERROR_INVALID_UPDATE_VERSION);
+    assert_int_equal(update(fixture, FEATURE_REGISTRY, 0, 3), ERROR_INVALID_UPDATE_VERSION);
 }
 
 static void eligible_leaders_are_not_forgotten(void **state)
@@ -138,12 +141,6 @@ static void each_cluster_has_producer_ids_of_its_own(void **state)
 
     start_nodes(fixture, 1);
     next = assert_jumped(fixture->image, 0);
-    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_WITH_WAL, 2), ERROR_NONE);
-    commit(fixture);
-    assert_int_equal(image_next_producer_id(fixture->image), next);
-    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_MAX, 1), ERROR_NONE);
-    commit(fixture);
-    next = assert_jumped(fixture->image, next);
     /* Two clusters from one backup, at the same time. */
     for (uint64_t i = 0; i < 2; i++) {
         restored[i] = image_ref(fixture->image);
@@ -154,11 +151,54 @@ static void each_cluster_has_producer_ids_of_its_own(void **state)
     image_unref(restored[1]);
 }
 
+/* Migrates a cluster that has only this metadata.version, and has issued so many producer ids. */
+static void migrate_from(struct fixture *fixture, int16_t metadata_version, int64_t issued)
+{
+    image_unref(fixture->image);
+    fixture->image = image_create();
+    assert_false(migration_decide(decide(fixture)));
+    assert_int_equal(fixture->records.count, 0); /* the first batch of a new cluster is still to come */
+    feature_table_finalize(&fixture->decision, FEATURE_METADATA_VERSION, metadata_version);
+    struct producer_ids_record *ids = record_list_add(&fixture->records, METADATA_PRODUCER_IDS_RECORD);
+
+    ids->next_producer_id = issued;
+    commit(fixture);
+    assert_true(migration_decide(decide(fixture)));
+    commit(fixture);
+}
+
+static void the_migration_raises_the_formats_once_and_nothing_else(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (int16_t version = METADATA_VERSION_MIN; version <= METADATA_VERSION_MAX; version++) {
+        const int64_t issued = 5000;
+
+        migrate_from(fixture, version, issued);
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_METADATA_VERSION)), 36);
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_INTEGRITY)), 2);
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_STORE)), 3);
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_ACCESS)), 1);
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_REGISTRY)), 1);
+        assert_int_equal(image_feature_count(fixture->image), 5);
+        assert_int_equal(mirror_low_producer_ids_end(fixture->image), version < 35 ? issued : 0);
+        if (version < 34) {
+            (void)assert_jumped(fixture->image, 0);
+        } else {
+            assert_int_equal(image_next_producer_id(fixture->image), issued);
+        }
+        assert_false(migration_decide(decide(fixture)));
+        assert_int_equal(fixture->records.count, 0);
+    }
+}
+
 int run_feature_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(levels_go_up_when_every_node_can_follow, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(each_cluster_has_producer_ids_of_its_own, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_migration_raises_the_formats_once_and_nothing_else, fixture_setup,
+                                        fixture_teardown),
         cmocka_unit_test_setup_teardown(unknown_features_and_levels_are_refused, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(eligible_leaders_are_not_forgotten, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_minimum_of_the_file_becomes_the_clusters, fixture_setup, fixture_teardown),

@@ -5,6 +5,7 @@
 #include "common/base/buffer.h"
 #include "common/config/cluster/cluster_acls.h"
 #include "common/config/cluster/reported_settings.h"
+#include "controller/state/migration.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/restore.h"
 
@@ -140,20 +141,6 @@ static int16_t grow_by_hand(struct fixture *fixture, int32_t count)
     return response.results[0].error_code;
 }
 
-static int16_t set_level(struct fixture *fixture, int16_t level)
-{
-    const bool down = level < image_feature(fixture->image, STRING(FEATURE_METADATA_VERSION));
-    struct update_features_request_feature_updates row = {
-        .feature = STRING(FEATURE_METADATA_VERSION), .max_version_level = level, .upgrade_type = down ? 2 : 1};
-    struct update_features_response response;
-
-    feature_table_update(decide(fixture), 2,
-                         &(struct update_features_request){.feature_updates_count = 1, .feature_updates = &row},
-                         &response);
-    commit(fixture);
-    return response.error_code;
-}
-
 /* Three nodes, the link "old" for all topics, and its mirror "a" with two partitions. */
 static int mirror_setup(void **state)
 {
@@ -203,7 +190,7 @@ static void a_start_time_spares_later_topics_and_partitions(void **state)
 
     change.topics = &pattern;
     change.topics_count = 1;
-    /* As a command of an earlier release sends it. */
+    /* A request that does not name the topics that exist. */
     assert_int_equal(send_change(fixture, change), ERROR_NONE);
     assert_int_equal(send_change(fixture, creation("b-first", 1)), ERROR_NONE);
     decide(fixture);
@@ -622,12 +609,34 @@ static void patterns_are_removed_excluded_and_sealed(void **state)
     assert_int_equal(link.rate, 100);
 }
 
-static void the_feature_level_guards_links(void **state)
+static void the_migration_lets_old_mirrors_have_raised_their_epochs(void **state)
+{
+    struct fixture *fixture = *state;
+    struct mirror_partition partition;
+    bool done = false;
+    int steps = 0;
+
+    feature_table_finalize(decide(fixture), FEATURE_INTEGRITY, 1);
+    commit(fixture);
+    for (; !done; steps++) {
+        assert_int_equal(image_feature(fixture->image, STRING(FEATURE_INTEGRITY)), 1);
+        decide(fixture);
+        fixture->decision.elections_max = 1;
+        done = migration_decide(&fixture->decision);
+        commit(fixture);
+    }
+    assert_true(steps > 1);
+    for (int32_t i = 0; i < stored(fixture, "a").partition_count; i++) {
+        assert_true(mirror_partition_find(fixture->image, STRING("a"), i, &partition));
+        assert_int_equal(partition.raised_epoch, partition_of(fixture, "a", i).leader_epoch);
+    }
+}
+
+static void a_link_is_removed_only_without_mirrors(void **state)
 {
     struct fixture *fixture = *state;
 
     assert_int_equal(mirror_low_producer_ids_end(fixture->image), 0);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_MIRRORS - 1), ERROR_INVALID_UPDATE_VERSION);
     assert_int_equal(change_patterns(fixture, MIRROR_REMOVE, "old", NULL), ERROR_POLICY_VIOLATION);
     assert_int_equal(stop_partition(fixture, MIRROR_STOP_DELETED), ERROR_NONE);
     assert_int_equal(operate(fixture, MIRROR_FAILOVER, "a"), ERROR_NONE);
@@ -635,12 +644,6 @@ static void the_feature_level_guards_links(void **state)
     assert_int_equal(mirror_link_count(fixture->image), 0);
     assert_int_equal(stored(fixture, "a").link.size, 0);
     assert_true(stored(fixture, "a").own_epoch > 0);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_MIRRORS - 1), ERROR_NONE);
-    assert_int_equal(mirror_topic_count(fixture->image), 0);
-    assert_int_equal(image_config_resource_count(fixture->image, CONFIG_MIRROR_PARTITION), 0);
-    assert_int_equal(change_patterns(fixture, MIRROR_ADD, "old", "*"), ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_MIRRORS), ERROR_NONE);
-    assert_int_equal(mirror_low_producer_ids_end(fixture->image), PRODUCER_ID_JUMP_UNIT);
 }
 
 static int64_t note_own_offset(struct fixture *fixture, int64_t offset, bool exact)
@@ -858,7 +861,8 @@ int run_mirror_tests(void)
         TEST(a_deleted_mirror_returns_only_when_it_is_added),
         TEST(acceptances_are_stored_in_order_and_replaced),
         TEST(patterns_are_removed_excluded_and_sealed),
-        TEST(the_feature_level_guards_links),
+        TEST(a_link_is_removed_only_without_mirrors),
+        TEST(the_migration_lets_old_mirrors_have_raised_their_epochs),
         TEST(a_promoted_partition_keeps_where_its_own_records_begin),
         TEST(a_reversal_needs_consent_for_what_it_discards),
         TEST(snapshots_keep_mirrors_and_a_restore_pauses_them),

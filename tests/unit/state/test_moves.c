@@ -252,18 +252,11 @@ static void impossible_moves_are_refused(void **state)
     struct fixture *fixture = *state;
     int32_t twice[] = {2, 2};
     int32_t unknown[] = {9};
-    struct alter_partition_reassignments_response response;
-    const struct alter_partition_reassignments_request request = {0};
 
     prepare(fixture);
     assert_int_equal(move(fixture, twice, 2, true), ERROR_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(move(fixture, unknown, 1, true), ERROR_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(move(fixture, NULL, 0, true), ERROR_INVALID_REPLICA_ASSIGNMENT);
-    /* Nodes of an earlier release could not replay it. */
-    image_unref(fixture->image);
-    fixture->image = image_create();
-    partition_table_reassign(decide(fixture), &request, &response);
-    assert_int_equal(response.error_code, ERROR_UNSUPPORTED_VERSION);
 }
 
 /* Node 2 reports that its replica had lost records in this leader epoch. */

@@ -80,33 +80,6 @@ static void a_cordoned_node_gets_nothing(void **state)
     must_create_replicated(fixture, "b", 1, 3);
 }
 
-static void a_node_that_cannot_follow_gets_single_replicas_only(void **state)
-{
-    struct fixture *fixture = *state;
-    struct broker_registration_request request;
-    struct broker_registration_response response;
-    struct create_topics_request topic;
-
-    register_node(fixture, 1, 0);
-    register_node(fixture, 2, 0);
-    decide(fixture);
-    request = registration_of(fixture, 3, 3);
-    request.features[0].max_supported_version = METADATA_VERSION_WITH_MOVES - 1;
-    broker_table_register(&fixture->decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
-    commit(fixture);
-    heartbeat_table_touch(&fixture->heartbeats, 3, image_broker(fixture->image, 3)->epoch, -1, fixture->now_ns);
-    for (int32_t id = 1; id <= 3; id++) {
-        heartbeat(fixture, id, false, false);
-    }
-    must_create_replicated(fixture, "a", 10, 2);
-    assert_int_equal(image_holdings(fixture->image, 3)->replicas, 0);
-    topic = topic_request(fixture, "b", 1);
-    topic.topics[0].replication_factor = 3;
-    assert_int_equal(create_topic(fixture, &topic).error_code, ERROR_INVALID_REPLICATION_FACTOR);
-    must_create_replicated(fixture, "b", 6, 1);
-    assert_true(image_holdings(fixture->image, 3)->replicas > 0);
-}
-
 static void replicas_of_a_partition_go_to_different_nodes_and_racks(void **state)
 {
     struct fixture *fixture = *state;
@@ -279,8 +252,6 @@ int run_placement_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(nodes_are_used_evenly_whatever_the_seed, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_same_seed_places_the_same_and_others_differ, fixture_setup,
-                                        fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_node_that_cannot_follow_gets_single_replicas_only, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_cordoned_node_gets_nothing, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(replicas_of_a_partition_go_to_different_nodes_and_racks, fixture_setup,

@@ -44,7 +44,6 @@ static void quotas_come_and_go(void **state)
     struct fixture *fixture = *state;
     struct wish wish = {{"ip"}, "0:0:0:0:0:0:0:1", "connection_creation_rate", 5};
 
-    assert_int_equal(alter(fixture, wish, 1, false), ERROR_UNSUPPORTED_VERSION);
     start_nodes(fixture, 1);
     assert_int_equal(alter(fixture, wish, 1, true), ERROR_NONE);
     assert_int_equal(fixture->records.count, 0);

@@ -112,7 +112,7 @@ static int32_t suspects_for(struct fixture *fixture, const struct broker_heartbe
     return response.suspects_count;
 }
 
-static void an_earlier_release_is_named_sixteen_suspects(void **state)
+static void a_node_is_named_all_suspects(void **state)
 {
     struct fixture *fixture = *state;
     struct broker_heartbeat_request request;
@@ -127,8 +127,6 @@ static void an_earlier_release_is_named_sixteen_suspects(void **state)
         }
     }
     request.broker_id = 1;
-    assert_int_equal(suspects_for(fixture, &request), 16);
-    request.suspects_max = HEARTBEAT_SUSPECTS_MAX;
     assert_int_equal(suspects_for(fixture, &request), 20);
 }
 
@@ -211,7 +209,7 @@ int run_session_tests(void)
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_that_everybody_has_lost_is_fenced_early, fixture_setup,
                                         fixture_teardown),
-        cmocka_unit_test_setup_teardown(an_earlier_release_is_named_sixteen_suspects, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_node_is_named_all_suspects, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_distant_node_can_be_the_only_witness, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(one_witness_that_reaches_the_node_keeps_it, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_of_an_earlier_release_is_no_suspect_and_confirms_nothing, fixture_setup,

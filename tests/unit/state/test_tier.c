@@ -138,25 +138,6 @@ static int16_t change_at(struct fixture *fixture, enum tier_operation operation,
     return decide_change(fixture, tier_change_of(operation, id)).error_code;
 }
 
-static int16_t set_feature(struct fixture *fixture, struct string feature, int16_t level)
-{
-    const bool down = level < image_feature(fixture->image, feature);
-    struct update_features_request_feature_updates row = {
-        .feature = feature, .max_version_level = level, .upgrade_type = down ? 2 : 1};
-    struct update_features_response response;
-
-    feature_table_update(decide(fixture), 2,
-                         &(struct update_features_request){.feature_updates_count = 1, .feature_updates = &row},
-                         &response);
-    commit(fixture);
-    return response.error_code;
-}
-
-static int16_t set_level(struct fixture *fixture, int16_t level)
-{
-    return set_feature(fixture, STRING(FEATURE_METADATA_VERSION), level);
-}
-
 static size_t tier_resource_count(const struct image *image)
 {
     size_t count = 0;
@@ -363,13 +344,7 @@ static void resolved_dead_letters_follow_an_undeleted_topic(void **state)
     char list[100];
 
     (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(old, id), id);
-    for (int16_t level = 0; level <= 1; level++) {
-        struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
-
-        *record = (struct feature_level_record){.name = STRING(FEATURE_INTEGRITY), .feature_level = level};
-        commit(fixture);
-        assert_int_equal(strstr(set(fixture, CONFIG_GROUP, "jobs", key, list), "upgrade") != NULL, level == 0);
-    }
+    ACCEPTED(CONFIG_GROUP, "jobs", key, list);
     delete_topic(fixture, "a", false);
     assert_int_equal(change_at(fixture, TIER_UNDELETE, old, 0), ERROR_NONE);
     (void)snprintf(list, sizeof(list), "%s:0:3:9,other,%s:1:4:9", uuid_format(id_of(fixture, "a"), id), id);
@@ -422,33 +397,11 @@ static void a_purged_topic_does_not_wait_to_be_erased(void **state)
     }
 }
 
-static void set_store_level(struct fixture *fixture, int16_t level)
-{
-    struct feature_level_record *record = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
-
-    record->name = STRING(FEATURE_STORE);
-    record->feature_level = level;
-    commit(fixture);
-}
-
 static struct uuid create_copied(struct fixture *fixture, const char *name)
 {
     must_create(fixture, name, 1);
     ACCEPTED(CONFIG_TOPIC, name, "remote.backup.enable", "true");
     return id_of(fixture, name);
-}
-
-static void the_store_version_is_lowered_only_when_nothing_uses_the_store(void **state)
-{
-    struct fixture *fixture = *state;
-    const struct uuid id = id_of(fixture, "a");
-
-    set_store_level(fixture, 1);
-    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_INVALID_UPDATE_VERSION);
-    (void)delete_topic(fixture, "a", true);
-    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(change_at(fixture, TIER_ERASED, id, 0), ERROR_NONE);
-    assert_int_equal(set_feature(fixture, STRING(FEATURE_STORE), 0), ERROR_NONE);
 }
 
 static void set_backup_default(struct fixture *fixture, const char *value)
@@ -468,9 +421,6 @@ static void topics_without_a_setting_follow_the_backup_default(void **state)
 {
     struct fixture *fixture = *state;
 
-    set_store_level(fixture, 1);
-    REFUSED("millrace upgrade", CONFIG_BROKER, "", "log.remote.backup.enable", "true");
-    set_store_level(fixture, STORE_VERSION_WITH_BACKUP_STATE);
     must_create(fixture, "old", 1);
     must_create(fixture, "exempt", 1);
     ACCEPTED(CONFIG_TOPIC, "exempt", "remote.backup.enable", "false");
@@ -509,11 +459,6 @@ static void whole_copies_are_kept_for_the_capped_time(void **state)
 {
     struct fixture *fixture = *state;
 
-    set_store_level(fixture, 0);
-    (void)create_copied(fixture, "early");
-    assert_int_equal(delete_topic(fixture, "early", false), 0);
-
-    set_store_level(fixture, 1);
     ACCEPTED(CONFIG_BROKER, "", "log.remote.undelete.max.ms", "5000");
     assert_int_equal(delete_topic(fixture, "a", false), 5000);
     (void)create_copied(fixture, "deleted");
@@ -639,16 +584,15 @@ static void report_copies(struct fixture *fixture, int32_t index, struct tier_co
                       .current_ms = newer.written_ms, .policy = 1, .copies = copies, .copies_count = 2});
 }
 
-/* Decides a deletion that a node has forwarded. Each letter of `names` is a topic. Returns whether it waits. */
-static bool deletion_of_waits(struct fixture *fixture, const char *names, int64_t now_ms, bool *backed_up)
+/* Decides a deletion of topic "c" that began at `since_offset`. Returns whether it waits. */
+static bool deletion_waits(struct fixture *fixture, int64_t since_offset, int64_t waited_ms, bool *backed_up)
 {
-    struct delete_topics_request_topics topics[] = {{.name = {names, 1}}, {.name = {names + 1, 1}}};
-    const struct delete_topics_request request = {.topics_count = (int32_t)strlen(names), .topics = topics};
-    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS};
+    struct delete_topics_request_topics topics[] = {{.name = STRING("c")}};
+    const struct delete_topics_request request = {.topics_count = 1, .topics = topics};
+    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS, .waited_ms = waited_ms, .since_offset = since_offset};
     struct delete_topics_response response;
 
     decide(fixture);
-    fixture->decision.now_ms = now_ms;
     fixture->decision.backup_wait = &wait;
     topic_table_delete(&fixture->decision, 6, &request, &response);
     fixture->decision.backup_wait = NULL;
@@ -658,63 +602,39 @@ static bool deletion_of_waits(struct fixture *fixture, const char *names, int64_
     return wait.waiting;
 }
 
-static bool deletion_waits(struct fixture *fixture, int64_t now_ms, bool *backed_up)
-{
-    return deletion_of_waits(fixture, "c", now_ms, backed_up);
-}
-
-static void the_topics_of_a_deletion_have_one_deadline(void **state)
-{
-    struct fixture *fixture = *state;
-    bool backed_up;
-
-    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
-    (void)create_copied(fixture, "c");
-    (void)create_copied(fixture, "d");
-    (void)create_copied(fixture, "e");
-    assert_true(deletion_of_waits(fixture, "c", 0, &backed_up)); /* it is abandoned */
-    for (int64_t now_ms = 5000; now_ms < 5000 + BACKUP_WAIT_MS; now_ms += 500) {
-        assert_true(deletion_of_waits(fixture, "cd", now_ms, &backed_up));
-        assert_true(now_ms < 10000 || deletion_of_waits(fixture, "ed", now_ms, &backed_up)); /* of another client */
-    }
-    assert_false(deletion_of_waits(fixture, "cd", 5000 + BACKUP_WAIT_MS, &backed_up) || backed_up);
-}
-
 static void a_deletion_waits_for_a_backup_of_its_own(void **state)
 {
     struct fixture *fixture = *state;
     bool backed_up;
 
-    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     const struct uuid id = create_copied(fixture, "c");
     struct tier_backup_report answer = {.outcome = BACKUP_STORED};
 
-    assert_true(deletion_waits(fixture, 1000, &backed_up));
+    assert_true(deletion_waits(fixture, image_offset(fixture->image), 0, &backed_up));
     answer.request = tier_backup_request_of(fixture->image, id).offset;
     report_backup(fixture, -1, 0, answer);
-    assert_true(deletion_waits(fixture, 60000, &backed_up)); /* the first one was abandoned */
+    int64_t since = image_offset(fixture->image);
+
+    assert_true(deletion_waits(fixture, since, 0, &backed_up)); /* the first one was abandoned */
     report_backup(fixture, -1, 0, answer);
     answer.request = tier_backup_request_of(fixture->image, id).offset;
     report_backup(fixture, (partition_of(fixture, "c", 0).leader % 3) + 1, 0, answer);
-    assert_true(deletion_waits(fixture, 60050, &backed_up));
+    assert_true(deletion_waits(fixture, since, 50, &backed_up));
     report_backup(fixture, -1, 0, answer);
-    assert_false(deletion_waits(fixture, 60100, &backed_up));
+    assert_false(deletion_waits(fixture, since, 100, &backed_up));
     assert_true(backed_up);
 
     (void)create_copied(fixture, "c");
-    assert_true(deletion_waits(fixture, 0, &backed_up) && deletion_waits(fixture, BACKUP_WAIT_MS - 1, &backed_up));
-    assert_false(deletion_waits(fixture, BACKUP_WAIT_MS, &backed_up) || backed_up);
-
-    set_store_level(fixture, STORE_VERSION_WITH_BACKUP_STATE); /* leaders of 0.6.0 would never answer */
-    (void)create_copied(fixture, "c");
-    assert_false(deletion_waits(fixture, 0, &backed_up) || backed_up);
+    since = image_offset(fixture->image);
+    assert_true(deletion_waits(fixture, since, 0, &backed_up));
+    assert_true(deletion_waits(fixture, since, BACKUP_WAIT_MS - 1, &backed_up));
+    assert_false(deletion_waits(fixture, since, BACKUP_WAIT_MS, &backed_up) || backed_up);
 }
 
 static void the_copies_of_one_round_make_one_restore_point(void **state)
 {
     struct fixture *fixture = *state;
 
-    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     must_create(fixture, "c", 2);
     ACCEPTED(CONFIG_TOPIC, "c", "remote.backup.enable", "true");
     report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
@@ -745,7 +665,6 @@ static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
 
     change.new_name = STRING("mine");
     change.before_ms = 1001;
-    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     ACCEPTED(CONFIG_TOPIC, "c", "retention.ms", "5");
     report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
     allow_bob(fixture, ACL_CREATE, "mine");
@@ -777,7 +696,6 @@ static void a_restore_tells_what_it_brings_back_and_refuses_the_future(void **st
     struct tier_change change = tier_change_of(TIER_RESTORE, create_copied(fixture, "c"));
 
     change.new_name = STRING("mine");
-    set_store_level(fixture, STORE_VERSION_WITH_EARLIER_COPIES);
     report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
     change.before_ms = 3600000;
     decide(fixture);
@@ -796,7 +714,7 @@ static void a_repeated_deletion_spares_a_new_topic_of_the_name(void **state)
     struct fixture *fixture = *state;
     struct delete_topics_request_topics topic = {.name = STRING("a")};
     const struct delete_topics_request request = {.topics_count = 1, .topics = &topic};
-    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS, .tracked = true};
+    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS};
     struct delete_topics_response response;
     struct arena arena;
 
@@ -815,7 +733,7 @@ static void a_repeated_deletion_spares_a_new_topic_of_the_name(void **state)
     arena_deinit(&arena);
 }
 
-static void requests_about_the_store_need_rights_and_the_feature(void **state)
+static void requests_about_the_store_need_rights(void **state)
 {
     struct fixture *fixture = *state;
 
@@ -823,34 +741,19 @@ static void requests_about_the_store_need_rights_and_the_feature(void **state)
         assert_int_equal(change_as_bob(fixture, tier_change_of(operation, UUID_ZERO)).error_code,
                          ERROR_CLUSTER_AUTHORIZATION_FAILED);
     }
-    set_store_level(fixture, 0);
-    assert_int_equal(change_at(fixture, TIER_REPAIR, UUID_ZERO, 0), ERROR_POLICY_VIOLATION);
-    assert_int_equal(tier_ownership_of(fixture->image).request, 0);
-    /* A backup from before the upgrade makes a guest too. */
     const int64_t offset = decide_change(fixture, tier_change_of(TIER_CLAIM, UUID_ZERO)).offset;
 
     assert_int_equal(offset, image_offset(fixture->image));
     assert_int_equal(tier_ownership_of(fixture->image).request, TIER_CLAIM);
 }
 
-static void the_feature_level_and_the_store_guard_tiering(void **state)
+static void tiering_needs_a_store(void **state)
 {
     struct fixture *fixture = *state;
-    const struct uuid id = id_of(fixture, "a");
 
     must_create(fixture, "b", 1);
-    ACCEPTED(CONFIG_TOPIC, "b", "remote.backup.enable", "true");
-    ACCEPTED(CONFIG_TOPIC, "b", "remote.backup.enable", NULL);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_INVALID_UPDATE_VERSION);
-    delete_topic(fixture, "a", true);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(change_at(fixture, TIER_ERASED, id, 0), ERROR_NONE);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_INVALID_UPDATE_VERSION);
-    assert_int_equal(change_at(fixture, TIER_ERASE, id_of(fixture, "b"), INT64_MAX), ERROR_NONE);
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING - 1), ERROR_NONE);
-    assert_int_equal(tier_resource_count(fixture->image), 0);
-    REFUSED("metadata.version 36", CONFIG_TOPIC, "b", ENABLE, "true");
-    assert_int_equal(set_level(fixture, METADATA_VERSION_WITH_TIERING), ERROR_NONE);
+    tier_store_id_store(decide(fixture)->records, fixture->image, UUID_ZERO);
+    commit(fixture);
     REFUSED("no store", CONFIG_TOPIC, "b", ENABLE, "true");
     REFUSED("no store", CONFIG_TOPIC, "b", "remote.backup.enable", "true");
 }
@@ -907,19 +810,17 @@ int run_tier_tests(void)
         TEST(resolved_dead_letters_follow_an_undeleted_topic),
         TEST(erasing_begins_on_expiry_or_purge_and_is_final),
         TEST(a_purged_topic_does_not_wait_to_be_erased),
-        TEST(the_store_version_is_lowered_only_when_nothing_uses_the_store),
         TEST(topics_without_a_setting_follow_the_backup_default),
         TEST(the_grace_period_of_a_reboot_under_an_earlier_release_is_ignored),
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(a_deletion_waits_for_a_backup_of_its_own),
-        TEST(the_topics_of_a_deletion_have_one_deadline),
         TEST(the_copies_of_one_round_make_one_restore_point),
         TEST(a_restore_needs_a_copy_and_the_right_to_read),
         TEST(a_restore_tells_what_it_brings_back_and_refuses_the_future),
         TEST(a_repeated_deletion_spares_a_new_topic_of_the_name),
-        TEST(requests_about_the_store_need_rights_and_the_feature),
-        TEST(the_feature_level_and_the_store_guard_tiering),
+        TEST(requests_about_the_store_need_rights),
+        TEST(tiering_needs_a_store),
         TEST(a_tiered_mirror_is_truncated_only_to_its_cut_and_never_compacted),
     };
 

@@ -18,21 +18,11 @@
 #define ADMIN STRING("User:admin")
 #define CREATION struct create_delegation_token_request
 
-static void set_version(struct fixture *fixture, int16_t version)
-{
-    struct feature_level_record *level = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
-
-    level->name = STRING(FEATURE_METADATA_VERSION);
-    level->feature_level = version;
-    commit(fixture);
-}
-
 static int set_up(void **state)
 {
     const int failed = fixture_setup(state);
 
     fixture_configure(*state, "delegation.token.secret.key=key", NULL);
-    set_version(*state, METADATA_VERSION_WITH_ACCESS_CONTROL);
     return failed;
 }
 
@@ -220,17 +210,6 @@ static void the_number_of_unexpired_tokens_is_limited(void **state)
     assert_int_equal(image_token_count(fixture->image), 3);
 }
 
-static void tokens_need_the_metadata_version(void **state)
-{
-    struct fixture *fixture = *state;
-    const struct scram_key hmac = {{1}};
-
-    set_version(fixture, METADATA_VERSION_WITH_ACCESS_CONTROL - 1);
-    assert_int_equal(create(fixture, ALICE, &(CREATION){0}, 0).error_code, ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(renew(fixture, ALICE, &hmac, -1, 0), -ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(expire(fixture, ALICE, &hmac, -1, 0), -ERROR_UNSUPPORTED_VERSION);
-}
-
 static void tokens_are_removed_with_the_last_credential(void **state)
 {
     struct fixture *fixture = *state;
@@ -281,7 +260,6 @@ int run_token_tests(void)
         TEST(an_administrator_may_end_a_token_but_not_extend_it),
         TEST(invalid_principals_are_refused),
         TEST(the_number_of_unexpired_tokens_is_limited),
-        TEST(tokens_need_the_metadata_version),
         TEST(tokens_are_removed_with_the_last_credential),
         TEST(the_salt_secret_is_made_once_sasl_is_used),
     };

@@ -55,29 +55,6 @@ static int16_t alter_one(struct fixture *fixture, const char *name, int8_t mecha
     return response.results[0].error_code;
 }
 
-static int16_t set_version(struct fixture *fixture, int16_t level)
-{
-    struct update_features_request_feature_updates row = {
-        .feature = STRING(FEATURE_METADATA_VERSION), .max_version_level = level, .upgrade_type = 3};
-    const struct update_features_request request = {.feature_updates_count = 1, .feature_updates = &row};
-    struct update_features_response response;
-
-    if (image_feature(fixture->image, row.feature) < level) {
-        row.upgrade_type = 1;
-    }
-    feature_table_update(decide(fixture), 2, &request, &response);
-    commit(fixture);
-    return response.error_code;
-}
-
-static int set_up(void **state)
-{
-    const int failed = fixture_setup(state);
-
-    assert_int_equal(set_version(*state, METADATA_VERSION_WITH_USERS), ERROR_NONE);
-    return failed;
-}
-
 static void passwords_come_and_go(void **state)
 {
     struct fixture *fixture = *state;
@@ -160,27 +137,14 @@ static void a_repeated_change_is_found_after_another_mechanism(void **state)
     assert_int_equal(image_credential_count(fixture->image), 3);
 }
 
-/* What earlier releases cannot read is not written for them, and they are not let in while it is there. */
-static void users_need_the_metadata_version(void **state)
-{
-    struct fixture *fixture = *state;
-
-    assert_int_equal(set_version(fixture, METADATA_VERSION_MIN), ERROR_NONE);
-    assert_int_equal(alter_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(set_version(fixture, METADATA_VERSION_WITH_USERS), ERROR_NONE);
-    assert_int_equal(alter_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), ERROR_NONE);
-    commit(fixture);
-    assert_int_equal(set_version(fixture, METADATA_VERSION_MIN), ERROR_INVALID_UPDATE_VERSION);
-}
-
 int run_user_tests(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(passwords_come_and_go, set_up, fixture_teardown),
-        cmocka_unit_test_setup_teardown(what_is_not_acceptable_is_refused, set_up, fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_user_changes_as_a_whole, set_up, fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_repeated_change_is_found_after_another_mechanism, set_up, fixture_teardown),
-        cmocka_unit_test_setup_teardown(users_need_the_metadata_version, set_up, fixture_teardown),
+        cmocka_unit_test_setup_teardown(passwords_come_and_go, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(what_is_not_acceptable_is_refused, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_user_changes_as_a_whole, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_repeated_change_is_found_after_another_mechanism,
+                                        fixture_setup, fixture_teardown),
     };
 
     return cmocka_run_group_tests_name("users", tests, NULL, NULL);

@@ -21,7 +21,6 @@ struct store_probe {
     struct store_claim claim; /* the newest in the metadata; zero: the cluster makes none */
     uint64_t random;
     uint64_t began_ns;
-    bool supported; /* tier_is_supported */
     bool late;
 };
 
@@ -42,9 +41,8 @@ static enum status probe_unmarked(struct store_probe *probe)
         return status;
     }
     return store_fail(&task->call, STATUS_NOT_FOUND,
-                      "it can be listed, but no controller has written the cluster's marker: %s",
-                      probe->supported ? "check the controllers' settings, and their findings or logs"
-                                       : "the cluster needs millrace upgrade");
+                      "it can be listed, but no controller has written the cluster's marker: check the controllers' "
+                      "settings, and their findings or logs");
 }
 
 /* On a worker. The marker comes first, so that nothing is written to another store than the cluster's. */
@@ -106,9 +104,8 @@ void rpc_check_store(struct rpc_request *request, struct store *store, const str
                                   .report = report,
                                   .cluster_id = cluster_id,
                                   .store_id = tier_store_id(image),
-                                  .supported = tier_is_supported(image),
                                   .began_ns = env_now_ns(request->env)};
-    if (owns && tier_has_claims(image)) {
+    if (owns) {
         probe->claims = store_folder_of_claims(cluster_id, tier_history(image));
         probe->claim = tier_ownership_of(image).claim;
     }

@@ -78,14 +78,7 @@ struct rpc_rule rpc_credentials_access(const struct rpc_request *request)
     for (int32_t i = 0; i < body->upsertions_count && !member; i++) {
         member = names_member(options, body->upsertions[i].name);
     }
-    if (!member) {
-        return rpc_cluster_alter(request);
-    }
-    /* Releases without Envelope forward their clients' requests under their own principal. Such a request must not
-     * get a member's rights. The client id can only take rights away here, so forging it gains nothing. */
-    return (struct rpc_rule){.callers = rpc_request_claims_forwarding(request) && !request->enveloped
-                                            ? RPC_CLASS_NOBODY
-                                            : RPC_CLASS_MEMBERS};
+    return member ? rpc_for_members(request) : rpc_cluster_alter(request);
 }
 
 bool rpc_request_came_through_member(const struct rpc_request *request)
@@ -119,14 +112,10 @@ static bool role_reaches(enum caller_role role, enum rpc_class needed)
     return false;
 }
 
-static const char *refusal_text(const struct rpc_request *request, enum rpc_class needed)
+static const char *refusal_text(const struct rpc_request *request)
 {
     if (request->role == CALLER_UNAUTHENTICATED) {
         return "Controllers require a client certificate: present one, or connect to a node.";
-    }
-    if (needed == RPC_CLASS_NOBODY) {
-        return "The server that forwarded this request did not identify the client: upgrade that server, or connect to "
-               "the active controller.";
     }
     return request->connection->server->options.acls.enabled
                ? "Only cluster members may do this: the user of sasl.jaas.config and the principals in cluster.members."
@@ -227,7 +216,7 @@ bool rpc_access_admits(struct rpc_request *request)
     rpc_rights_attach(request);
     rule = rpc_request_rule(request);
     if (!role_reaches(request->role, rule.callers)) {
-        why = refusal_text(request, rule.callers);
+        why = refusal_text(request);
         trace_warn("request_denied", T_TEXT("peer", rpc_request_peer(request)),
                    T_STRING("principal", request->principal), T_TEXT("api", request->api->name), T_TEXT("why", why));
         rpc_audit_role_denial(request);

@@ -330,7 +330,7 @@ static bool find_resolved(struct request *request, struct redrive *redrive)
     if (response == NULL || response->results_count != 1) {
         return request_check(request, ERROR_NOT_CONTROLLER, STRING_NULL);
     }
-    if (response->results->configs_count == 1) { /* an earlier release does not know the key */
+    if (response->results->configs_count == 1) {
         redrive->resolved.list = arena_copy_string(request->arena, response->results->configs->value);
     }
     return request_check(request, response->results->error_code, response->results->error_message);

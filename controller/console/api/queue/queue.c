@@ -1,6 +1,5 @@
 /* A share group's unfinished records, which the partitions' leaders count, its dead letters and its configs. */
 #include "common/client/dead_letter_reader.h"
-#include "common/metadata/seek_guard.h"
 #include "common/wire/error.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
@@ -21,21 +20,6 @@ static void count_records(struct request *request, struct queue_counts *queue)
     queue_counts_take(queue, request->link);
 }
 
-static void guard_reset(struct request *request, const struct queue_counts *queue)
-{
-    const int32_t node = seek_guard_find_node(request->loop.image);
-
-    for (size_t i = 0; node >= 0 && i < queue->count && !request->failed; i++) {
-        const struct share_seek seek = {.start_offset = queue->plans[i].offset,
-                                        .drop_scheduled = queue->drop_scheduled};
-
-        if (queue->positions[i].facts.committed >= 0 &&
-            seek_guard_needs_keeping(seek, queue->counts[i], queue->plans[i].skipped)) {
-            (void)request_check(request, SEEK_GUARD_ERROR, arena_format(request->arena, SEEK_GUARD_MESSAGE, node));
-        }
-    }
-}
-
 void queue_preview_reset(struct request *request, const struct named_group *group, const struct lag_position *positions,
                          struct reset_plan *plans, size_t count, bool drop_scheduled)
 {
@@ -51,7 +35,6 @@ void queue_preview_reset(struct request *request, const struct named_group *grou
             known = known && plans[i].skipped != KAFKA_UNKNOWN;
         }
     }
-    guard_reset(request, &queue);
 }
 
 static void member_counts(struct json_writer *json, const struct share_counts *const *counts, size_t count)

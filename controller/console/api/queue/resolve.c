@@ -2,7 +2,6 @@
  * the letter is listed, so a failure may return it twice, but cannot lose it. */
 #include "common/batch/dead_letter.h"
 #include "common/client/dead_letter_reader.h"
-#include "common/metadata/features.h"
 #include "common/wire/error.h"
 #include "controller/console/api/fetch.h"
 #include "controller/console/api/groups.h"
@@ -163,15 +162,7 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
         return request_check(request, ERROR_RESOURCE_NOT_FOUND, STRING("The queue has no dead letter at this offset."));
     }
     const struct string obsolete = resolved_letters_obsolete(&letter->resolved, rows, count, request->arena);
-    int64_t listed = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        listed += resolved_letters_count(&letter->resolved, rows[i].partition, rows[i].start, INT64_MAX);
-    }
-    if (listed >= RESOLVED_UNFOLDED_MAX && image_feature(request->loop.image, STRING(FEATURE_ACCESS)) < 1) {
-        return request_invalid(request, "More than %d resolved dead letters need %s 1: run millrace upgrade.",
-                               RESOLVED_UNFOLDED_MAX, FEATURE_ACCESS);
-    }
     return (obsolete.size == 0 || change_list(letter, LIST_SUBTRACT, obsolete, false)) &&
            drop_truncated_entries(letter, topic, &rows[letter->partition]);
 }

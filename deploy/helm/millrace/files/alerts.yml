@@ -4,7 +4,7 @@ groups:
   - name: millrace
     rules:
       - record: millrace:server:cluster
-        expr: 'group by (job, instance, millrace_cluster, millrace_cluster_id) ((millrace_cluster_info{millrace_cluster_id!=""} unless on (job, namespace, kafka_cluster) (millrace_build_info unless on (job, instance) millrace_cluster_info)) or on (job, instance) (millrace:server:cluster and on (job, instance) (up == 0 or millrace_cluster_info{millrace_cluster_id=""})) or on (job, instance) label_replace(label_join(group by (instance, job, namespace, kafka_cluster) (millrace_build_info or up{job="millrace"} or up{role=~"node|controller", strimzi_io_cluster!="", kafka_cluster!="", job!~".*-partitions"} or (up == 0 and on (job, instance) last_over_time(millrace_build_info[24h]))), "millrace_cluster_id", "/", "job", "namespace", "kafka_cluster"), "millrace_cluster", "$1", "millrace_cluster_id", "(.*?)/*"))'
+        expr: 'group by (job, instance, millrace_cluster, millrace_cluster_id) (millrace_cluster_info{millrace_cluster_id!=""} or on (job, instance) (millrace:server:cluster and on (job, instance) (up == 0 or millrace_cluster_info{millrace_cluster_id=""})) or on (job, instance) label_replace(label_join(group by (instance, job, namespace, kafka_cluster) (millrace_build_info or up{job="millrace"} or up{role=~"node|controller", strimzi_io_cluster!="", kafka_cluster!="", job!~".*-partitions"} or (up == 0 and on (job, instance) last_over_time(millrace_build_info[24h]))), "millrace_cluster_id", "/", "job", "namespace", "kafka_cluster"), "millrace_cluster", "$1", "millrace_cluster_id", "(.*?)/*"))'
       - record: millrace:server:info
         expr: 'topk by (job, instance) (1, millrace:server:cluster) * on (millrace_cluster_id) group_left (millrace_cluster) group by (millrace_cluster, millrace_cluster_id) (topk by (millrace_cluster_id) (1, count by (millrace_cluster, millrace_cluster_id) (millrace:server:cluster)))'
       - alert: MillraceDown
@@ -383,6 +383,16 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: Controllers have different histories of the metadata.'
           description: 'stop the controllers, find the history to keep, and restore the quorum from it'
           runbook: 'controllers.md#restoring-the-quorum'
+      - alert: MillraceServerTooOld
+        expr: '(max without (name, severity) (millrace_problem{name="server_too_old", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        for: 1m
+        labels:
+          severity: critical
+          problem: server_too_old
+        annotations:
+          summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: A server is refused, because its release is older than the previous one.'
+          description: 'upgrade release by release, or stop all servers and start them on this release'
+          runbook: 'upgrades.md#from-an-older-release'
       - alert: MillraceMetadataLost
         expr: '(max without (name, severity) (millrace_problem{name="metadata_lost", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 1m
@@ -404,7 +414,7 @@ groups:
           description: 'check the disk, and do not stop another controller'
           runbook: 'log-directories.md#disk-failures'
       - alert: MillracePartitionsOffline
-        expr: 'max by (millrace_cluster, millrace_cluster_id) ((max without (name, severity) (millrace_problem{name="partition_offline", severity="unhealthy"}) or (kafka_controller_kafkacontroller_offlinepartitionscount > 0 and kafka_controller_kafkacontroller_activecontrollercount == 1 unless on (job, instance) millrace_cluster_info)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)'
+        expr: 'max by (millrace_cluster, millrace_cluster_id) ((max without (name, severity) (millrace_problem{name="partition_offline", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info)'
         for: 10s
         labels:
           severity: critical
@@ -504,7 +514,7 @@ groups:
           description: 'start enough nodes; the replicas are then added automatically'
           runbook: 'topics.md#internal-topics'
       - alert: MillraceDirectoryOffline
-        expr: '(max without (name, severity) (millrace_problem{name="log_directory_offline", severity="unhealthy"}) or (kafka_log_logmanager_offlinelogdirectorycount > 0 unless on (job, instance) millrace_cluster_info)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        expr: '(max without (name, severity) (millrace_problem{name="log_directory_offline", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 10s
         labels:
           severity: critical
@@ -594,7 +604,7 @@ groups:
           description: 'bring the other replicas in sync, and check the disk'
           runbook: 'damage.md'
       - alert: MillraceRepairSlow
-        expr: '(max without (name, severity) (millrace_problem{name="replica_repairing", severity="unhealthy"}) or (sum without (state) (millrace_damaged_replicas{state=~"waiting|copying"}) > 0 unless on (job, instance) millrace_cluster_info)) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        expr: '(max without (name, severity) (millrace_problem{name="replica_repairing", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 30m
         labels:
           severity: warning

@@ -159,6 +159,7 @@ static void without_the_delay_a_restarted_node_leads_at_once(void **state UNUSED
 {
     begin(1, NULL);
     restart_elsewhere(MOVED, true);
+    wait_seconds(1); /* for the next check of the preferred leaders */
     assert_non_null(sim_failure(rig.scene.world));
     assert_non_null(strstr(sim_failure(rig.scene.world), "nobody can reach it"));
     destroy();

@@ -802,31 +802,6 @@ static void a_new_bucket_gets_the_whole_copies_at_once(void **state)
     assert_int_equal(sim_store_count(site.store, CLUSTER_ID "/cluster/copy/"), before);
 }
 
-static void without_claims_a_newer_backup_exposes_a_copy(void **state)
-{
-    struct update_features_request_feature_updates update = {.feature = STRING(FEATURE_STORE), .upgrade_type = 2};
-
-    (void)set_up_local(state);
-    ask(&site.rig, to_any_node(), API_UPDATE_FEATURES, 1,
-        &(struct update_features_request){
-            .timeout_ms = PATIENCE_MS, .feature_updates = &update, .feature_updates_count = 1},
-        update_features_error);
-    assert_false(tier_has_claims(peek_image(site.cluster)));
-    configure(CONFIG_TOPIC, "remote.storage.enable", "true");
-    offload(4);
-    make_twin(TWIN_MOVED);
-    for (int i = 0; i < 3; i++) {
-        offload(4);
-        kill_all();
-        start_all();
-    }
-    cluster_start(twin.cluster);
-    wait_ns(EXPOSED_NS);
-    assert_true(cluster_is_guest(twin.cluster));
-    assert_int_equal(ownership_of(site.cluster).role, TIER_OWNER);
-    (void)expect_records(0, 16);
-}
-
 static void add_voter(int32_t id)
 {
     ask(&site.rig, to_any_node(), API_ADD_RAFT_VOTER, 1,
@@ -938,7 +913,6 @@ int main(void)
         cmocka_unit_test_teardown(a_lost_page_is_not_rebuilt_from_the_former_owners_objects, tear_down_both),
         cmocka_unit_test_teardown(a_takeover_supersedes_the_whole_copy_of_the_other_history, tear_down_both),
         cmocka_unit_test_teardown(a_new_bucket_gets_the_whole_copies_at_once, tear_down_both),
-        cmocka_unit_test_teardown(without_claims_a_newer_backup_exposes_a_copy, tear_down_both),
         cmocka_unit_test_teardown(replacing_the_controller_during_an_outage_keeps_the_owner, tear_down_both),
         cmocka_unit_test_teardown(moving_the_controllers_one_at_a_time_keeps_the_owner, tear_down_both),
         cmocka_unit_test_teardown(a_copy_of_a_changed_quorum_is_a_guest_too, tear_down_both),

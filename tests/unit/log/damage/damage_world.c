@@ -33,7 +33,6 @@ void begin(struct world *world)
         world_forget_from(world, 0);
     }
     world->config = world_config(800);
-    world->config.integrity = true;
     world->recovery_point = 0;
     world->log_start = 0;
     world->leader_epoch = EPOCH;

@@ -135,7 +135,6 @@ static void a_missing_or_shortened_segment_is_no_gap(void **state)
                 } else {
                     part_bytes(world, base, SEGMENT_LOG)->size = world->sent[0].bytes.size * (size_t)halves / 2;
                 }
-                world->config.integrity = false; /* as in metadata from before the upgrade, which a start replays */
                 start_as_leader(world, how);
                 assert_int_equal(partition_log_damage(world->log, NULL), how != STOP_NONE);
                 (void)world_maintain(world, world->wall_ms, RECORDS);
@@ -207,20 +206,16 @@ static void a_first_segment_is_missed_without_its_mark_and_a_checkpoint(void **s
     struct world *world = *state;
 
     for (enum stop how = STOP_KILL; how < STOP_COUNT; how++) {
-        for (int old_metadata = 0; old_metadata < 2; old_metadata++) {
-            fill_and_stop(world, how);
-            remove_part(world, 0, SEGMENT_LOG);
-            assert_int_equal(disk_remove(&world->memory.disk, world_path(".millrace_start.00000000000000000000")),
-                             STATUS_OK);
-            world->recovery_point = 0;
-            world->config.durability = DURABILITY_FSYNC;
-            world->config.integrity = !old_metadata;
-            start_as_leader(world, how);
-            assert_int_equal(partition_log_start_offset(world->log), 0);
-            assert_true(how == STOP_KILL ? partition_log_damage(world->log, NULL)
-                                         : partition_log_tail_is_doubtful(world->log));
-            world->config.integrity = true;
-        }
+        fill_and_stop(world, how);
+        remove_part(world, 0, SEGMENT_LOG);
+        assert_int_equal(disk_remove(&world->memory.disk, world_path(".millrace_start.00000000000000000000")),
+                         STATUS_OK);
+        world->recovery_point = 0;
+        world->config.durability = DURABILITY_FSYNC;
+        start_as_leader(world, how);
+        assert_int_equal(partition_log_start_offset(world->log), 0);
+        assert_true(how == STOP_KILL ? partition_log_damage(world->log, NULL)
+                                     : partition_log_tail_is_doubtful(world->log));
     }
 }
 
@@ -284,10 +279,8 @@ static void segments_that_an_earlier_release_has_deleted_are_not_missed(void **s
 {
     struct world *world = *state;
 
-    fill_and_stop(world, STOP_NONE);
-    world->config.integrity = false;
-    partition_log_configure(world->log, &world->config);
-    stop(world, STOP_CLEAN);
+    fill_and_stop(world, STOP_CLEAN);
+    world_remove_marks(world);
     remove_part(world, 0, SEGMENT_LOG);
     start_as_leader(world, STOP_KILL);
     assert_false(partition_log_damage(world->log, NULL));

@@ -113,7 +113,6 @@ static struct world *damaged_world(const struct example *example)
     struct world *world = state;
 
     world->config = world_config(SEGMENT_BATCHES * 90);
-    world->config.integrity = true;
     world_open(world, false);
     for (const char *kind = example->before; *kind != '\0'; kind++) {
         struct batch_recipe made = *kind == 't' ? recipe_of_producer(PRODUCER, 0, sequence++, 1) : recipe(10, 1000);

@@ -6,6 +6,9 @@
 
 #include <cmocka.h>
 
+#include "common/base/version.h"
+#include "common/rpc/server/apis/shared_apis.h"
+#include "common/rpc/server/envelope.h"
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
 #include "common/metadata/features.h"
@@ -17,6 +20,7 @@
 #include "wire/allocate_producer_ids.h"
 #include "wire/api_versions.h"
 #include "wire/create_topics.h"
+#include "wire/describe_cluster.h"
 #include "wire/init_producer_id.h"
 #include "wire/list_partition_reassignments.h"
 #include "wire/metadata.h"
@@ -66,12 +70,25 @@ static void allocate_producer_ids(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
+static void tell_release(struct rpc_request *request)
+{
+    static struct describe_cluster_response_self self;
+    struct describe_cluster_response *response = request->response;
+
+    self.version = STRING(MILLRACE_VERSION);
+    response->self = &self;
+    response->self_count = 1;
+    rpc_request_complete(request);
+}
+
 static void tell_versions(struct rpc_request *request);
 
 static const struct rpc_route CONTROLLER_ROUTES[] = {
     TEST_ROUTE(API_FETCH, 4, 17, hold_fetch, rpc_for_clients),
     TEST_ROUTE(API_API_VERSIONS, 0, 4, tell_versions, rpc_for_anybody),
     TEST_ROUTE(API_CREATE_TOPICS, 2, 7, hold_creation, rpc_for_clients),
+    {RPC_SHARED_API(API_ENVELOPE), rpc_handle_envelope},
+    TEST_ROUTE(API_DESCRIBE_CLUSTER, 0, 2, tell_release, rpc_for_clients),
     TEST_ROUTE(API_BROKER_REGISTRATION, 0, 4, rpc_request_complete, rpc_for_clients),
     TEST_ROUTE(API_BROKER_HEARTBEAT, 0, 1, rpc_request_complete, rpc_for_clients),
     TEST_ROUTE(API_ALLOCATE_PRODUCER_IDS, 0, 0, allocate_producer_ids, rpc_for_clients),

@@ -64,7 +64,6 @@ function logOut() {
 
 function About() {
     const session = useSession();
-    // Behind a balancer, a controller of an earlier release may respond, which sends no groups.
     const groups = session.groups?.map((group) => group.slice("Group:".length)).join(", ");
     // A proxy that sends the credentials with every request would undo a logout at once.
     const byHeader = session.has_session === false;

@@ -1,0 +1,15 @@
+/* Which releases may be in one cluster: this one runs beside the previous one, and no older one (decision 109). */
+#ifndef RPC_RELEASE_FLOOR_H
+#define RPC_RELEASE_FLOOR_H
+
+#include "common/base/bytes.h"
+#include "common/base/version.h"
+
+#define RELEASE_FLOOR "0.8.0"
+#define RELEASE_FLOOR_REMEDY                                                                                           \
+    "upgrade all servers to " RELEASE_FLOOR " first, or stop all servers and start them on " MILLRACE_VERSION
+
+/* For a version as a server reports it. The empty text, of a server that reports none, is too old. */
+bool release_is_too_old(struct string version);
+
+#endif
