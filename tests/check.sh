@@ -56,7 +56,7 @@
 #   debian13      the manual's build and first five minutes on a fresh Debian 13
 #   arm64         a cross build, and a first message under qemu
 #   container     the container image in Docker and Podman, under Compose and under Testcontainers
-#   upgrade       rolling upgrades from the previous release, which is built from git, and back
+#   upgrade       rolling upgrades from the previous release and back, and the refusal of an older one; built from git
 #   alerts        the trouble behind each critical alert, which a real Prometheus must see come and go
 #   mirroring     mirrors of Kafka 4.3 and 2.1, and the commands of docs/migration.md under load
 #   s3            tiered storage on MinIO and SeaweedFS, which it installs from conda-forge
@@ -272,6 +272,8 @@ scripts_parse() {
 part_lint() {
     run_one lint python3 -B tests/lint/tidy.py .
     run_one lint-rules python3 -B tests/lint/test_tidy.py
+    run_one old-releases python3 -B tests/lint/old_releases.py .
+    run_one old-releases-rules python3 -B tests/lint/test_old_releases.py
     run_one changes python3 -B tests/lint/test_changes.py
     run_one check-rules python3 -B tests/lint/test_check.py
     run_one feature-pairs python3 -B tests/lint/feature_pairs.py
