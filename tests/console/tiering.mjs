@@ -46,6 +46,7 @@ async function deleteAndUndelete(tab, cluster) {
 async function emptyAndRestore(tab, cluster) {
     await cluster.run("topic create ledger -p 2 -c remote.backup.enable=true -c remote.backup.retention.ms=1d");
     await cluster.run("produce ledger", lines(70, String));
+    await cluster.run("store backup"); // a partition without messages has no backup before the first interval ends
     await tab.go("topics/ledger");
     await tab.see("Last backup");
     await tab.press("Empty");
