@@ -122,16 +122,6 @@ static void read_work(struct env_job *job)
     source->got = read_some(source->descriptor, &source->text);
 }
 
-/* Logs and exports may have control characters, such as the field separator 0x01. `start` is the file's first read. */
-static bool has_text_lines(struct bytes start)
-{
-    const uint8_t *last = memrchr(start.data, '\n', start.size);
-    const size_t size = last != NULL ? (size_t)(last - start.data) + 1 : 0;
-
-    return size > 0 && (size == start.size || start.size > READ_SIZE / 2) && start.data[0] >= ' ' &&
-           memchr(start.data, '\0', start.size) == NULL && utf8_valid(bytes_of(start.data, size));
-}
-
 /* Unless an option says how to split the input, a binary file is one record. A pipe is still split into lines, because
  * it may never end. Decides by the first read, and leaves UTF-16 to produce_input_next, which refuses it. */
 static void recognize(struct produce_source *source)
@@ -141,8 +131,11 @@ static void recognize(struct produce_source *source)
     struct stat file;
 
     if (source->begun || input->options.whole || input->options.json || input->options.delimiter.data != NULL ||
-        input->options.key_delimiter.data != NULL || !text_skip_mark(&start) || !produce_is_binary(start) ||
-        has_text_lines(start)) {
+        input->options.key_delimiter.data != NULL || !text_skip_mark(&start)) {
+        return;
+    }
+    input->is_text = produce_has_text_lines(start);
+    if (input->is_text || !produce_is_binary(start)) {
         return;
     }
     input->options.whole = !is_standard_input(source) || (fstat(STDIN_FILENO, &file) == 0 && S_ISREG(file.st_mode));

@@ -32,16 +32,38 @@ static bool is_lines(const struct produce_input *input)
     return input->options.delimiter.data == NULL && !input->options.whole;
 }
 
+#define BIT(c) (UINT32_C(1) << (c))
+#define TEXT_CONTROLS (BIT('\t') | BIT('\n') | BIT('\f') | BIT('\r') | BIT('\033'))
+/* Hive separates fields, items and map keys with these. */
+#define FIELD_SEPARATORS (BIT(1) | BIT(2) | BIT(3))
+
+/* The set of the control characters in `bytes` that ordinary text lacks. */
+static uint32_t unusual_controls(struct bytes bytes)
+{
+    uint32_t found = 0;
+
+    for (size_t i = 0; i < bytes.size; i++) {
+        found |= bytes.data[i] < ' ' ? BIT(bytes.data[i]) : 0;
+    }
+    return found & ~TEXT_CONTROLS;
+}
+
 bool produce_is_binary(struct bytes bytes)
 {
-    for (size_t i = 0; i < bytes.size; i++) {
-        const uint8_t c = bytes.data[i];
+    return unusual_controls(bytes) != 0;
+}
 
-        if (c < ' ' && c != '\t' && c != '\n' && c != '\f' && c != '\r' && c != '\033') {
-            return true;
-        }
+bool produce_has_text_lines(struct bytes start)
+{
+    const uint32_t controls = unusual_controls(start);
+    const bool one_kind = (controls & (controls - 1)) == 0 || (controls & ~FIELD_SEPARATORS) == 0;
+    bool printable = false;
+    size_t at = 0;
+
+    for (; at < start.size && start.data[at] != '\n'; at++) {
+        printable |= start.data[at] >= ' ';
     }
-    return false;
+    return controls != 0 && (controls & BIT(0)) == 0 && one_kind && printable && at < start.size;
 }
 
 /* A key delimiter is often a control character, so only what follows it counts. */
@@ -51,7 +73,7 @@ static bool has_binary_value(const struct produce_input *input, struct bytes lin
     const uint8_t *split = delimiter.size > 0 ? memmem(line.data, line.size, delimiter.data, delimiter.size) : NULL;
     const size_t start = split != NULL ? (size_t)(split - line.data) + delimiter.size : 0;
 
-    return produce_is_binary(bytes_of(line.data + start, line.size - start));
+    return !input->is_text && produce_is_binary(bytes_of(line.data + start, line.size - start));
 }
 
 void produce_input_add(struct produce_input *input, struct bytes bytes)

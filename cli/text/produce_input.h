@@ -36,6 +36,7 @@ struct produce_input {
     size_t at;       /* of the next piece in `text` */
     size_t searched; /* no delimiter begins in [at, searched) */
     bool ended;
+    bool is_text;    /* set by the caller: lines with control characters are trimmed like others */
     bool stopped;    /* a piece was too large, or the text is UTF-16: the rest is ignored */
     int64_t number;  /* of the last piece, from 1; blank lines count */
     struct arena arena; /* of the last record */
@@ -74,6 +75,9 @@ bool produce_input_unfinished(const struct produce_input *input);
 
 /* True if `bytes` has a control character other than tab, line feed, form feed, carriage return and escape. */
 bool produce_is_binary(struct bytes bytes);
+/* True if the start of a file has such characters but is lines of text, like an export with the separator 0x01: it has
+ * one kind of them, which is not zero, and a complete first line with a printable character. */
+bool produce_has_text_lines(struct bytes start);
 
 /* Resolves \n \t \r \0 \\ \xNN in `text`. INVALID for anything else behind a backslash, and for empty text. */
 MUST_USE enum status delimiter_parse(const char *text, struct arena *arena, struct string *delimiter);

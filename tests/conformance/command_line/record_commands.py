@@ -491,11 +491,18 @@ class Records:
         stored = subprocess.run(self.words('consume', 'bytes', '--exit', '--format', '%s|'), capture_output=True,
                                 timeout=HANG_SECONDS, check=True).stdout
         expect('records', [*files, files[-1], b'a\0b\0\r', path.read_bytes(), b''], stored.split(b'|'))
-        path.write_bytes(b'1\x01alice\n2\x01bob\n')
-        self.topic('export')
-        self.call('produce', 'export', 'input')
-        expect('lines with a control character', '7 5 ',
-               self.call('consume', 'export', '--exit', '--format', '%S ').stdout)
+
+    def text_with_control_characters_is_lines(self):
+        files = ((b'1\x01alice\n2\x01bob', '7 5'), (b'\xef\xbb\xbf1\x01alice\r\n2\x01bob\r\n', '7 5'),
+                 (b'1\x01Ren\xe9\n2\x01a\x02b\x03c\n', '6 7'), (b'\x1e{}\n\x1e[1]\n', '3 4'),
+                 (b'a,b\r\nc,d\r\n\x1a', '3 3 1'), (b'\x1b[1mab\x08c\nd\n', '8 1'),
+                 (b'\x12\x0a0123456789', '12'), (b'\x12\x05alice\x20\x0a', '9'))
+        for number, (data, sizes) in enumerate(files):
+            (self.folder / 'input').write_bytes(data)
+            self.topic(f'export{number}')
+            self.call('produce', f'export{number}', 'input')
+            expect(f'the sizes of the records of {data}', sizes,
+                   self.call('consume', f'export{number}', '--exit', '--format', '%S ').stdout.strip())
 
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)
@@ -523,7 +530,7 @@ def run(suite):
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
                          records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place,
-                         records.binary_files_keep_their_bytes):
+                         records.binary_files_keep_their_bytes, records.text_with_control_characters_is_lines):
                 suite.test(test.__name__, test)
             for test in daily_commands.TESTS:
                 suite.test(test.__name__, functools.partial(test, records))
