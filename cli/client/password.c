@@ -30,7 +30,7 @@ static bool read_line(FILE *file, char password[PASSWORD_MAX])
 
 int password_from_file(FILE *file, char password[PASSWORD_MAX])
 {
-    uint8_t line[PASSWORD_MAX + sizeof(UTF8_MARK)];
+    uint8_t line[PASSWORD_MAX + sizeof(UTF8_MARK)] = {};
     struct bytes text = bytes_of(line, 0);
     int error = 0;
     int next;
@@ -40,8 +40,8 @@ int password_from_file(FILE *file, char password[PASSWORD_MAX])
     }
     if (ferror(file) != 0) {
         error = errno;
-    } else if (!text_skip_mark(&text)) {
-        error = EILSEQ;
+    } else if (!text_skip_mark(&text) || memchr(text.data, '\0', text.size) != NULL) {
+        error = EILSEQ; /* a zero byte, as in UTF-16 without a mark, would cut the password short */
     } else if (text.size > PASSWORD_MAX - 2) {
         error = EFBIG;
     }

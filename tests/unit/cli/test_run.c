@@ -209,6 +209,7 @@ static void a_password_is_the_first_line_of_a_utf8_file(void **state)
     assert_password(STRING("\xef\xbb\xbfpw\r\nrest"), "pw");
     assert_password(STRING("\xff\xfep\0\xe9\0\r\0\n\0"), NULL);
     assert_password(STRING("\xfe\xff\0p\x01\n\0\n"), NULL);
+    assert_password(STRING("S\0e\0c\0\n\0"), NULL);
     memset(longest, 'x', PASSWORD_MAX - 2);
     assert_password(string_of(longest), longest);
     longest[PASSWORD_MAX - 2] = 'x';
