@@ -14,6 +14,7 @@
 #define INTEGRITY_VERSION_MAX 2
 /* The owner of the cluster's folder in the store, and backups. */
 #define FEATURE_STORE "millrace.store.version"
+#define STORE_VERSION_WITH_BACKUP_STATE 2
 #define STORE_VERSION_MAX 3
 /* Topic policies, OAuth groups in ACLs, console sessions, and runs of resolved dead letters. */
 #define FEATURE_ACCESS "millrace.access.version"

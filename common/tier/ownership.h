@@ -7,6 +7,7 @@
 #ifndef TIER_OWNERSHIP_H
 #define TIER_OWNERSHIP_H
 
+#include "common/metadata/features.h"
 #include "common/metadata/image.h"
 #include "common/store/claim.h"
 
@@ -51,6 +52,13 @@ struct tier_ownership tier_ownership_of(const struct image *image);
 static inline bool tier_is_guest(const struct tier_ownership *ownership)
 {
     return ownership->role == TIER_GUEST || ownership->role == TIER_TAKING;
+}
+
+/* Whether an owner renews its claim, and its nodes wait for that. Until the metadata is migrated, an active controller
+ * of the previous release may make no claims. */
+static inline bool tier_has_claims(const struct image *image)
+{
+    return image_feature(image, STRING(FEATURE_STORE)) > 0;
 }
 
 /* The history of the metadata, as the names of its claims and backups have it. */

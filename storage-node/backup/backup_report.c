@@ -21,8 +21,10 @@ void backups_watch_metadata(struct backups *backups)
         *watch = (struct metadata_watch){
             .inherited = !watch->expected, .stored_offset = offset, .since_ns = env_now_ns(shard->env)};
     }
-    /* The clock starts when the node has joined the cluster, however long it has waited for the controllers. */
+    /* The clock starts when the node has joined the cluster, however long it has waited for the controllers. Until the
+     * metadata is migrated, they may not record their backups. */
     watch->expected = !shard->replicas.unregistered && !image_restore_is_pending(shard->image) &&
+                      image_feature(shard->image, STRING(FEATURE_STORE)) >= STORE_VERSION_WITH_BACKUP_STATE &&
                       tier_ownership_of(shard->image).role == TIER_OWNER &&
                       (has_store || !uuid_is_zero(tier_store_id(shard->image)));
 }

@@ -44,7 +44,7 @@ bool tier_may_upload(const struct shard *shard)
 {
     const struct tier *tier = shard->tier;
 
-    return tier != NULL && (tier->marker.same || tier_is_guest(&tier->ownership));
+    return tier != NULL && (tier->marker.same || tier_is_guest(&tier->ownership) || !tier_has_claims(shard->image));
 }
 
 const char *tier_ownership_problem(const struct shard *shard)
@@ -63,7 +63,7 @@ static void tier_follow_ownership(struct tier *tier)
     const struct shard *shard = tier->shard;
     const struct broker_image *self = image_broker(shard->image, shard->node_id);
     const struct tier_ownership ownership = tier_ownership_of(shard->image);
-    const bool claims = !uuid_is_zero(tier_store_id(shard->image));
+    const bool claims = tier_has_claims(shard->image) && !uuid_is_zero(tier_store_id(shard->image));
     const bool confirmed = self != NULL && !shard->replicas.unregistered && self->epoch <= ownership.confirmed_offset;
 
     if (!claims || shard->replicas.unregistered || ownership.claim.number != tier->ownership.claim.number ||
@@ -213,7 +213,8 @@ static void marker_check(struct tier *tier)
     struct tier_marker *marker = &tier->marker;
     const struct uuid id = tier_store_id(tier->shard->image);
     /* The controller confirms a node with a claim that it has made after the node's registration. */
-    const struct store_claim claim = tier->owns ? tier->ownership.claim : (struct store_claim){0};
+    const struct store_claim claim =
+        tier->owns && tier_has_claims(tier->shard->image) ? tier->ownership.claim : (struct store_claim){0};
     const bool new_claim = !marker->same && claim.number > marker->claim.number;
 
     if (!uuid_equal(id, marker->found)) {

@@ -4,6 +4,7 @@
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/features.h"
 #include "common/rpc/server/auth/access.h"
 #include "common/rpc/server/auth/on_behalf.h"
 #include "common/trace/trace.h"
@@ -137,7 +138,9 @@ static void copy_configure(struct copy *copy)
                                  .generation = topic.generation,
                                  .source_id = topic.source_id,
                                  .from_ms = topic.from_ms,
-                                 .cut_epoch = topic.cut_epoch};
+                                 .cut_epoch = topic.cut_epoch,
+                                 .unmigrated =
+                                     image_feature(copier->image, STRING(FEATURE_INTEGRITY)) < INTEGRITY_VERSION_MAX};
 
     (void)mirror_partition_find(copier->image, name, partition->index, &config.partition);
     /* A snapshot can skip a promotion and a reversal, after which the source is another. */

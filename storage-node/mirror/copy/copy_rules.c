@@ -313,7 +313,7 @@ static struct copy_plan plan_reversal(struct copy_rules *rules, const struct cop
 
 static bool awaits_raised_epoch(const struct copy_rules *rules)
 {
-    return rules->progress.raised_epoch > rules->config.partition.raised_epoch;
+    return !rules->config.unmigrated && rules->progress.raised_epoch > rules->config.partition.raised_epoch;
 }
 
 /* What a later leader could not find out by itself is stored before the log depends on it. */
@@ -631,8 +631,8 @@ static bool batches_match(const struct copy_rules *rules, const struct batch_hea
 {
     const struct batch_header *copy = &rules->last.header;
     const struct mirror_partition *stored = &rules->config.partition;
-    const bool may_be_raised =
-        source->partition_leader_epoch < 0 || copy->partition_leader_epoch <= stored->raised_epoch;
+    const bool may_be_raised = rules->config.unmigrated || source->partition_leader_epoch < 0 ||
+                               copy->partition_leader_epoch <= stored->raised_epoch;
     const bool raised = may_be_raised && copy->partition_leader_epoch > source->partition_leader_epoch &&
                         copy->base_offset >= int64_min(stored->cut_offset, stored->cut_end);
 

@@ -41,6 +41,7 @@ struct copy_config {
     struct uuid source_id;
     int64_t from_ms;
     int32_t cut_epoch;
+    bool unmigrated; /* `partition.raised_epoch` is not kept yet, so any batch may have been raised */
     struct mirror_partition partition;
 };
 

@@ -54,6 +54,18 @@ static void an_equal_batch_with_a_lower_epoch_has_diverged(void **state)
     assert_stops(scene, MIRROR_STOP_DIVERGED, 5);
 }
 
+static void before_the_migration_any_batch_may_have_been_raised(void **state)
+{
+    struct scene *scene = *state;
+
+    copy_ten(scene);
+    scene->config.unmigrated = true;
+    elect(scene);
+    add_batch(scene, 5, 10, 2, 1);
+    assert_true(respond(scene, 10));
+    assert_int_equal(store(scene), 0);
+}
+
 static void a_batch_waits_until_the_leader_epoch_is_above_it(void **state)
 {
     struct scene *scene = *state;
@@ -907,6 +919,7 @@ int main(void)
         TEST(a_last_batch_that_is_only_in_the_store_is_verified),
         TEST(a_reversal_truncates_the_store_first),
         TEST(an_equal_batch_with_a_lower_epoch_has_diverged),
+        TEST(before_the_migration_any_batch_may_have_been_raised),
         TEST(a_log_that_was_emptied_with_its_source_is_not_cut_again),
         TEST(a_log_that_is_compacted_up_to_the_cut_is_truncated),
         TEST(a_log_that_is_compacted_beyond_the_cut_is_copied_again),

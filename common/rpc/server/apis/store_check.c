@@ -105,7 +105,7 @@ void rpc_check_store(struct rpc_request *request, struct store *store, const str
                                   .cluster_id = cluster_id,
                                   .store_id = tier_store_id(image),
                                   .began_ns = env_now_ns(request->env)};
-    if (owns) {
+    if (owns && tier_has_claims(image)) {
         probe->claims = store_folder_of_claims(cluster_id, tier_history(image));
         probe->claim = tier_ownership_of(image).claim;
     }
