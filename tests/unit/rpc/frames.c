@@ -3,6 +3,7 @@
 
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "wire/envelope.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
 
@@ -97,6 +98,31 @@ void frame_answer(struct buffer *out, int16_t key, int16_t version, int32_t corr
     response_header_write(correlation_id, key, version, &writer);
     api_find(key)->response.write(body, &writer, version);
     frame_append(out, &writer);
+}
+
+void frame_answer_enveloped(struct buffer *out, const struct request_header *inner, const void *body)
+{
+    struct envelope_response envelope;
+    struct buffer frame;
+
+    buffer_init(&frame);
+    frame_answer(&frame, inner->key, inner->version, inner->correlation_id, body);
+    envelope_response_init(&envelope);
+    envelope.response_data = bytes_of(frame.data + 4, frame.size - 4);
+    frame_answer(out, API_ENVELOPE, 0, inner->correlation_id, &envelope);
+    buffer_deinit(&frame);
+}
+
+void frame_open_envelope(struct reader *reader, struct request_header *header)
+{
+    struct envelope_request envelope;
+
+    ASSERT(header->key == API_ENVELOPE);
+    envelope_request_init(&envelope);
+    envelope_request_read(&envelope, reader, header->version);
+    ASSERT(reader_ok(reader));
+    reader_init(reader, envelope.request_data, reader->arena);
+    request_header_read(header, reader);
 }
 
 bool frame_next(const struct buffer *in, size_t *at, struct bytes *frame)

@@ -14,6 +14,10 @@ void frame_produce(struct buffer *out, int32_t correlation_id, size_t size);
 bool frame_produce_intact(const void *body, int32_t correlation_id, size_t size);
 /* Appends one answer frame. */
 void frame_answer(struct buffer *out, int16_t key, int16_t version, int32_t correlation_id, const void *body);
+/* Likewise inside the response to an Envelope. */
+void frame_answer_enveloped(struct buffer *out, const struct request_header *inner, const void *body);
+/* `reader` is behind `header`, which is an Envelope's. Afterwards both are those of the request inside. */
+void frame_open_envelope(struct reader *reader, struct request_header *header);
 
 /* Takes the next whole frame off `in` from `*at` on; false if there is none. `frame` borrows. */
 bool frame_next(const struct buffer *in, size_t *at, struct bytes *frame);

@@ -131,8 +131,22 @@ static struct request_header take_request(struct fixture *fixture)
 
     arena_init(&arena, 1 << 20);
     header = assert_request(fixture, &arena, &reader);
+    if (header.key == API_ENVELOPE) {
+        frame_open_envelope(&reader, &header);
+    }
     arena_deinit(&arena);
     return header;
+}
+
+static void answer_forwarded(struct fixture *fixture, const struct request_header *header, const void *body)
+{
+    struct buffer frames;
+
+    buffer_init(&frames);
+    frame_answer_enveloped(&frames, header, body);
+    stream_push(fixture->stream, frames.data, frames.size);
+    buffer_deinit(&frames);
+    world_run(&fixture->world);
 }
 
 static void answer(struct fixture *fixture, int16_t key, int16_t version, int32_t correlation_id, const void *body)
@@ -778,7 +792,7 @@ static void a_request_is_passed_on_and_its_answer_handed_through(void **state)
     }
     response.topics = topics;
     response.topics_count = 2;
-    answer(fixture, API_CREATE_TOPICS, 4, header.correlation_id, &response);
+    answer_forwarded(fixture, &header, &response);
     assert_int_equal(front_answer(front, &at, 31), 36);
     assert_int_equal(fixture->failures, 0);
     close_front(fixture);
@@ -815,7 +829,7 @@ static void an_answer_for_a_client_that_has_gone_is_dropped(void **state)
     world_run(&fixture->world);
     header = take_request(fixture);
     create_topics_response_init(&response);
-    answer(fixture, API_CREATE_TOPICS, 4, header.correlation_id, &response);
+    answer_forwarded(fixture, &header, &response);
     close_front(fixture);
 }
 
