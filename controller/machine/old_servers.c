@@ -24,7 +24,8 @@ static bool is_reported(const struct machine *machine)
 static void report_old_server(struct machine *machine, bool is_controller, int32_t id, struct string version)
 {
     struct old_servers *old = &machine->old_servers;
-    const bool repeated = !is_controller && old->last_id == id && is_reported(machine);
+    /* Refused nodes try again all the time, and may be many, so only the first is logged. */
+    const bool repeated = !is_controller && !old->is_controller && is_reported(machine);
     const struct string shown = version.size > 0 ? version : STRING("(unknown)");
 
     (void)snprintf(old->last, sizeof(old->last), "%s %d runs release %.*s", is_controller ? "controller" : "node", id,
