@@ -385,7 +385,7 @@ static const struct option store_repair_options[] = {
 
 static const struct option upgrade_options[] = {
     {"dry-run", 0, NULL, "show the available feature levels without changing anything"},
-    {"check", 0, NULL, "only check that this command's release can read the cluster's data; exit with 3 if it cannot"},
+    {"check", 0, NULL, "only check that this command's release can join the cluster; exit with 3 if it cannot"},
     NO_OPTION,
 };
 static const struct example upgrade_examples[] = {
@@ -748,8 +748,8 @@ const struct command command_table[] = {
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"
      "lines, byte-order marks and Windows line endings are dropped; a binary file is sent as one record.\n"
-     "A file is binary if it has control characters, unless it is whole lines of UTF-8 text. For other binary\n"
-     "data, and for any in a pipe, use --whole or -D. Text in UTF-16 is refused.\n"
+     "A file is binary if it has control characters, unless it is lines with only one kind of them. For other\n"
+     "binary data, and for any in a pipe, use --whole or -D. Text in UTF-16 is refused.\n"
      "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
      "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"

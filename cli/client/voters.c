@@ -77,7 +77,9 @@ void quorum_report_list(const struct describe_quorum_response_reports *report, s
     const struct problem_reporter reporter = {
         .name = arena_format(list->arena, "controller %d", report->controller_id), .node_id = -1};
 
-    releases_seen_add(releases, list->arena, report->version, reporter.name);
+    if (report->version.size > 0) {
+        releases_seen_add(releases, list->arena, report->version, reporter.name);
+    }
     for (int32_t i = 0; i < report->problems_count; i++) {
         const struct describe_quorum_response_reports_problems *each = &report->problems[i];
         const struct describe_cluster_response_problems problem = {

@@ -6,6 +6,7 @@
 #include "cli/cluster/upgrade_changes.h"
 #include "common/base/version.h"
 #include "common/config/cluster/feature_support.h"
+#include "common/rpc/release_floor.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/update_features.h"
@@ -355,11 +356,28 @@ static int judge_levels(struct cli *cli, const struct api_versions_response *bod
     return EXIT_DONE;
 }
 
+/* Whether this release cannot run beside the server's. Prints the error. */
+static bool runs_too_old_release(struct server *server, int8_t endpoint_type)
+{
+    const struct describe_cluster_request request = {.endpoint_type = endpoint_type, .include_self = true};
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *body = server_query(server, API_DESCRIBE_CLUSTER, &request, &reply);
+    const bool too_old = body != NULL && release_is_too_old(body->self_count > 0 ? body->self->version : STRING(""));
+
+    if (too_old) {
+        cli_error("%s runs a release before " RELEASE_FLOOR ", so a rolling upgrade is not possible", server->name);
+        cli_hint(RELEASE_FLOOR_REMEDY);
+    }
+    reply_deinit(&reply);
+    return too_old;
+}
+
 /* Any server knows the levels, so this also works while the quorum is lost. */
 static int check_release(struct cli *cli)
 {
     struct session *session = cli_session(cli);
     struct reply reply = {.done = false};
+    int8_t endpoint_type = CLUSTER_CONTROLLERS;
     int code = EXIT_FAILED;
 
     if (session == NULL) {
@@ -374,10 +392,11 @@ static int check_release(struct cli *cli)
         reply_deinit(&reply);
         reply = (struct reply){.done = false};
         server = session_node(session);
+        endpoint_type = CLUSTER_NODES;
         body = server != NULL ? get_versions(server, &reply) : NULL;
     }
     if (body != NULL && body->finalized_features_count > 0) {
-        code = judge_levels(cli, body);
+        code = runs_too_old_release(server, endpoint_type) ? EXIT_UNREADABLE : judge_levels(cli, body);
     } else if (server != NULL) {
         cli_error("%s did not report the cluster's feature levels", server->name);
         cli_hint("check the cluster: millrace status");

@@ -19,6 +19,8 @@ from suite import BUILD, HANG_SECONDS, ROOT, WATCH, Failure, ServerProcess, Skip
 PREVIOUS_RELEASE = 'e1c686be'  # 0.8.0
 TOO_OLD_RELEASE = 'dbe34466'  # 0.7.0
 QUICK_BUILD = ('-DMILLRACE_QUICK_BUILD=ON', '-DMILLRACE_TESTS=OFF')
+# Those releases were built with Debian's compilers, and look for libbacktrace among that gcc's files.
+RELEASED_COMPILERS = ('-DCMAKE_C_COMPILER=/usr/bin/gcc', '-DCMAKE_CXX_COMPILER=/usr/bin/g++')
 BUILD_SECONDS = 3000
 FORMATS = {'millrace.access.version': 1, 'millrace.integrity.version': 2, 'millrace.registry.version': 1,
            'millrace.store.version': 3}
@@ -53,7 +55,7 @@ def build_release_alone(commit, cmake_options):
         os.makedirs(source, exist_ok=True)
         subprocess.run(['tar', '-x', '-C', source], input=archive.stdout, check=True)
         command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None',
-                 *compiler_cache_options(source), *cmake_options], BUILD_SECONDS)
+                 *RELEASED_COMPILERS, *compiler_cache_options(source), *cmake_options], BUILD_SECONDS)
     command(['nice', 'ninja', '-C', build, '-j2', 'millrace', 'millrace-controller', 'millrace-node'], BUILD_SECONDS)
     return os.path.join(build, 'bin', 'millrace')
 
@@ -81,10 +83,10 @@ class LoadedCluster:
     def run(self, *words, program=MILLRACE, **options):
         return command([program, *words], HANG_SECONDS, cwd=self.home, env=self.environment, **options)
 
-    def refusal(self, *words, program=MILLRACE):
+    def refusal(self, *words, program=MILLRACE, code=1):
         done = subprocess.run([program, *words], capture_output=True, text=True, check=False, timeout=HANG_SECONDS,
                               cwd=self.home, env=self.environment)
-        expect(f'the exit code of {words}, which printed {done.stdout}', 1, done.returncode)
+        expect(f'the exit code of {words}, which printed {done.stdout}', code, done.returncode)
         return done.stderr
 
     def problems(self):
@@ -189,7 +191,7 @@ class FromPrevious(LoadedCluster):
 
 class FromOldLevels(FromPrevious):
     """A cluster of the previous release that has never run `millrace upgrade` since 0.4.0, which lacked FORMATS."""
-    STEPS = ('start', 'there_and_back', 'the_formats_are_raised', 'nothing_is_lost')
+    STEPS = ('start', 'a_new_node_uploads', 'there_and_back', 'the_formats_are_raised', 'nothing_is_lost')
 
     def levels(self):
         rows = json.loads(self.run('upgrade', '--dry-run', '-o', 'json', program=self.previous))['features']
@@ -197,7 +199,7 @@ class FromOldLevels(FromPrevious):
 
     def start(self):
         self.previous = previous_release()
-        self.up(self.previous)
+        self.up(self.previous, '--tiered')
         with open(os.path.join(self.home, '.local', 'profile'), encoding='utf-8') as file:
             node = re.search(r'(?m)^bootstrap=([^,\n]*)', file.read())[1]
         with wire.Connection(node) as connection:
@@ -206,6 +208,14 @@ class FromOldLevels(FromPrevious):
         await_equal('the lowered levels', dict.fromkeys(FORMATS, 0), self.levels)
         self.restart_all(self.previous)
         self.begin_load()
+
+    def a_new_node_uploads(self):
+        """The active controller has not migrated anything, as when a machine has a server of each kind."""
+        for number in (1, 2, 3):
+            self.restart('node', number)
+        self.run('topic', 'create', 'saved', '-p', '1', '-c', 'remote.backup.enable=true', program=self.previous)
+        self.run('produce', 'saved', input='backed up\n')
+        self.run('store', 'backup', program=self.previous)
 
     def the_formats_are_raised(self):
         expect('the levels without millrace upgrade', FORMATS, self.levels())
@@ -252,11 +262,19 @@ class TooOldServers(BesideTooOld):
 
 
 class UpgradedTooFar(BesideTooOld):
-    STEPS = ('start', 'a_controller_stays_apart', 'a_node_exits', 'a_stop_and_a_start_succeed')
+    STEPS = ('start', 'the_command_warns', 'a_controller_stays_apart', 'a_node_exits',
+             'a_stop_and_a_start_succeed')
 
     def start(self):
         self.up(too_old_release())
         self.begin_load()
+
+    def the_command_warns(self):
+        expect_in('the check', 'a rolling upgrade is not possible', self.refusal('upgrade', '--check', code=3))
+        with open(os.path.join(self.home, '.local', 'profile'), encoding='utf-8') as file:
+            nodes = re.search(r'(?m)^bootstrap=(.*)', file.read())[1]
+        expect('a notice of mixed releases', False,
+               'different releases' in command([MILLRACE, 'status', '--wait', '--bootstrap', nodes], HANG_SECONDS))
 
     def a_controller_stays_apart(self):
         log, process = self.start_apart(MILLRACE, 'controller', 103)
