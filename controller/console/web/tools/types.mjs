@@ -1,4 +1,5 @@
 // Writes src/api/schema.d.ts from the OpenAPI document, so that the type check fails where the two disagree.
+// openapi-typescript needs the API of TypeScript 5, which is why that version is installed beside the checker.
 import { readFileSync, writeFileSync } from "node:fs";
 import openapi, { astToString } from "openapi-typescript";
 import ts from "typescript";

@@ -92,7 +92,7 @@ function Edit({ onClose, ...props }: ChangeProps & Closable) {
             <Field
                 label={visible(setting.name)}
                 name="value"
-                type={setting.sensitive ? "password" : "text"}
+                {...(setting.sensitive ? { type: "password" } : { type: "text" })}
                 defaultValue={setting.value ?? ""}
                 hint={setting.documentation}
             />

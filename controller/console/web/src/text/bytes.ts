@@ -25,7 +25,7 @@ function sequenceLength(bytes: Uint8Array, at: number): number {
 export function decodeBytes(bytes: Uint8Array): string {
     let text = "";
     let codes: number[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
         const length = sequenceLength(bytes, at);
         const first = bytes[at] ?? 0;
         let code = length === 0 ? INVALID_BYTE_BASE + first : length === 1 ? first : first & (0x7f >> length);

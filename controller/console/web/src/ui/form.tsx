@@ -1,5 +1,5 @@
 // Labelled fields, and the submission of a form. Fields keep their own state; a form reads them by name.
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, InputHTMLAttributes, JSX, TargetedSubmitEvent, TextareaHTMLAttributes } from "preact";
 import { useId, useRef, useState } from "preact/hooks";
 import { ErrorText, Notice } from "./states";
 
@@ -15,7 +15,7 @@ export function readForm(form: HTMLFormElement): FormValue {
 export function useSubmit(action: (value: FormValue) => Promise<void>) {
     const [state, setState] = useState<{ busy?: boolean; error?: Error }>({});
     const running = useRef(false);
-    const onSubmit = async (event: JSX.TargetedSubmitEvent<HTMLFormElement>) => {
+    const onSubmit = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
         event.preventDefault();
         if (running.current) return;
         running.current = true;
@@ -59,11 +59,11 @@ const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: false
 /** The attributes of a field for digits. A number field would round offsets beyond 2^53. */
 export const DIGITS = { inputMode: "numeric", pattern: "\\d{1,19}", title: "A whole number" } as const;
 
-export function Field({ label, hint, ...input }: Labelled & JSX.InputHTMLAttributes<HTMLInputElement>) {
+export function Field({ label, hint, ...input }: Labelled & InputHTMLAttributes<HTMLInputElement>) {
     return <Labelled {...{ label, hint }}>{(ids) => <input {...VERBATIM} {...ids} {...input} />}</Labelled>;
 }
 
-export function TextArea({ label, hint, ...input }: Labelled & JSX.TextareaHTMLAttributes<HTMLTextAreaElement>) {
+export function TextArea({ label, hint, ...input }: Labelled & TextareaHTMLAttributes<HTMLTextAreaElement>) {
     return <Labelled {...{ label, hint }}>{(ids) => <textarea {...VERBATIM} {...ids} {...input} />}</Labelled>;
 }
 

@@ -18,8 +18,8 @@ export type Columns<P extends Path<"get">> = Column<RowOf<P>, SortOf<P>>[];
 
 function Search({ label, value }: { label: string; value: string }) {
     const input = useRef<HTMLInputElement>(null);
-    const timer = useRef<number>();
-    const sent = useRef<string>();
+    const timer = useRef<number | undefined>(undefined);
+    const sent = useRef<string | undefined>(undefined);
     // Only a change from elsewhere, such as the Back button, replaces what the user may still be typing.
     useEffect(() => {
         if (input.current && value !== sent.current) input.current.value = value;

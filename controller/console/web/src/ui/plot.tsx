@@ -78,7 +78,7 @@ function timeLabels(plot: uPlot, times: number[]): string[] {
 export function Plot(props: PlotProps) {
     const { title, time, lines, format } = props;
     const box = useRef<HTMLDivElement>(null);
-    const plot = useRef<uPlot>();
+    const plot = useRef<uPlot | undefined>(undefined);
     const [pointed, setPointed] = useState<number | null>(null);
     useEffect(() => {
         const element = box.current as HTMLElement;

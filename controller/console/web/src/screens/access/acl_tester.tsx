@@ -1,5 +1,5 @@
 // Asks whether a user may perform an operation, and why. The question is in the address.
-import type { JSX } from "preact";
+import type { TargetedSubmitEvent } from "preact";
 import { source } from "../../api/client";
 import { useResource } from "../../api/poll";
 import type { QueryOf } from "../../api/types";
@@ -43,7 +43,7 @@ function Answer({ params }: { params: Params }) {
     );
 }
 
-function ask(event: JSX.TargetedSubmitEvent<HTMLFormElement>) {
+function ask(event: TargetedSubmitEvent<HTMLFormElement>) {
     event.preventDefault();
     const value = readForm(event.currentTarget);
     const pairs = ["user", "operation", "type", "name", "host"].map((name) => [name, value(name) || undefined]);

@@ -40,7 +40,7 @@ const reasonsText = ({ reasons }: Letters) =>
 /** Repeats the request until it has covered the dead letters that existed at the start, or `stopped` says so. */
 async function redrive(id: string, first: BodyOf<"post", "/queue/redrive">, stopped: (returned: number) => boolean) {
     const sum = { returned: 0, empty: 0, remaining: 0, problems: [] as string[] };
-    for (let body = first; ; ) {
+    for (let body = first; ;) {
         const { returned, empty, remaining, problems, until } = await send("post", "/queue/redrive", {
             query: { id },
             body,

@@ -18,7 +18,7 @@ const FIRST_BYTES = 8192;
 /** Pages without a truncated message. A page that has one is read again with more room, and so fewer messages. */
 async function* wholePages(reader: Reader, query: ScanQuery, wanted: number, signal: AbortSignal) {
     let cursor: string | undefined;
-    for (let left = wanted, room = FIRST_BYTES; left > 0; ) {
+    for (let left = wanted, room = FIRST_BYTES; left > 0;) {
         const limit = Math.min(left, PAGE_MESSAGES);
         const next = { ...continued(query, cursor), limit, max_bytes: room, export: true };
         const page = await readPage(reader, next, signal);

@@ -1,5 +1,5 @@
 // Where the message browser starts and what it looks for. All of it is in the address.
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, TargetedSubmitEvent } from "preact";
 import { useState } from "preact/hooks";
 import { oneOf, type Params } from "../../shell/address";
 import { dateTime, type Int, parseInteger, parseNumber, ZONE_NAME } from "../../text/format";
@@ -43,7 +43,7 @@ export function Filters({ query, partitions, onApply, children }: FiltersProps) 
     const [from, setFrom] = useState(query.from === "end" ? "newest" : query.from);
     const [committed, setCommitted] = useState(query.isolation !== undefined);
     const [time] = useState(localTime(query.time ?? Date.now() - 3600_000));
-    const onSubmit = (event: JSX.TargetedSubmitEvent<HTMLFormElement>) => {
+    const onSubmit = (event: TargetedSubmitEvent<HTMLFormElement>) => {
         event.preventDefault();
         const value = readForm(event.currentTarget);
         const start = (event.submitter as HTMLButtonElement | null)?.value || from;
