@@ -61,7 +61,7 @@ def start_server(channel: int, memory_bytes: int) -> subprocess.Popen[bytes]:
     """It is compiled here, so that comparing two installed releases needs no build of this tree."""
     with tempfile.TemporaryDirectory() as folder:
         program = f'{folder}/cloud_disk'
-        call('cc', '-std=c11', '-D_GNU_SOURCE', '-O2', '-o', program, pathlib.Path(__file__).with_suffix('.c'), '-lm')
+        call('cc', '-std=c23', '-D_GNU_SOURCE', '-O2', '-o', program, pathlib.Path(__file__).with_suffix('.c'), '-lm')
         # In a session of its own, because after Ctrl-C the disk must work until it is unmounted.
         return subprocess.Popen([program, str(channel), str(DISK_BYTES), str(memory_bytes)], stdin=subprocess.PIPE,
                                 bufsize=0, pass_fds=[channel], start_new_session=True)

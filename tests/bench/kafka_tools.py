@@ -52,11 +52,7 @@ def fetch_jar(digest, path):
 def java():
     """The first words of a JVM with Kafka's jars, which logs only errors."""
     if not shutil.which("javac") or not shutil.which("java"):
-        raise SystemExit("Kafka needs a JDK of version 17 or later (on Debian: apt install default-jdk-headless)")
-    release = re.search(r"\d+", subprocess.run(["javac", "-version"], stdout=subprocess.PIPE, text=True,
-                                               stderr=subprocess.STDOUT, check=True).stdout)
-    if not release or int(release[0]) < 17:
-        raise SystemExit("Kafka needs a JDK of version 17 or later")
+        raise SystemExit("Kafka needs Java 25: see deploy/toolchain.sh")
     return ["java", *COMMON_OPTIONS, "-cp", ":".join(fetch_jar(*jar) for jar in listed_jars())]
 
 

@@ -3,7 +3,6 @@ the name of what is missing. All are pinned: requirements here, java/*/pom.xml, 
 import fcntl
 import glob
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -12,20 +11,21 @@ from cluster import MILLRACE
 from suite import BUILD, HERE, Failure, Skip, command
 
 # crc32c: kafka-python is otherwise busy with that for most of its time.
-REQUIREMENTS = ('confluent-kafka==2.16.1', 'kafka-python==3.0.12', 'python-snappy==0.7.3', 'lz4==4.4.5',
-                'zstandard==0.25.0', 'crc32c==2.9.post0', 'aiokafka==0.14.0')
+REQUIREMENTS = ('confluent-kafka==2.16.2', 'kafka-python==3.0.13', 'python-snappy==0.7.3', 'lz4==4.4.5',
+                'zstandard==0.26.0', 'crc32c==2.9.post0', 'aiokafka==0.15.0')
 KAFKAJS = 'kafkajs@2.2.4'
-MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies'
+MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies'
 FETCH_SECONDS = 600
 NAMES = ('kcat', 'librdkafka', 'kafka-python', 'java', 'go', 'millrace')
 # Heap for a JVM: 900 kB records by the thousand go through it, but never all at once.
 JAVA_OPTIONS = ('-Xmx384m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1')
 
 
-def needs(program, package):
+def needs(program, package=None):
     path = shutil.which(program)
     if not path:
-        raise Skip(f'{program} is not installed (package {package})')
+        remedy = f'package {package}' if package else 'see deploy/toolchain.sh'
+        raise Skip(f'{program} is not installed ({remedy})')
     return path
 
 
@@ -79,7 +79,7 @@ def pom_of(which):
 
 def java_jars(which):
     """The folder with the jars of java/WHICH/pom.xml."""
-    maven = needs('mvn', 'maven')
+    maven = needs('mvn')
     jars = os.path.join(BUILD, 'java', which)
 
     def fetch():
@@ -93,13 +93,14 @@ def java_jars(which):
 
 def java_class_path(which):
     """Jars of java/WHICH/pom.xml and our classes, compiled against them."""
-    compiler = needs('javac', 'default-jdk-headless')
+    compiler = needs('javac')
     jars = java_jars(which)
     classes = os.path.join(BUILD, 'java', which + '-classes')
 
     def compile_sources():
         shutil.rmtree(classes, ignore_errors=True)
-        command([compiler, '-Xlint:all', '-Werror', '-d', classes, '-cp', f'{jars}/*', *paths], FETCH_SECONDS)
+        command([compiler, '--release', '25', '-Xlint:all', '-Werror', '-d', classes, '-cp', f'{jars}/*', *paths],
+                FETCH_SECONDS)
 
     paths = [os.path.join(HERE, 'java', source + '.java') for source in SOURCES[which]]
     fetched(f'java-{which}-classes', contents(pom_of(which), *paths), compile_sources)
@@ -107,7 +108,7 @@ def java_class_path(which):
 
 
 def java(which):
-    return [needs('java', 'default-jre-headless'), *JAVA_OPTIONS, '-cp', java_class_path(which)]
+    return [needs('java'), *JAVA_OPTIONS, '-cp', java_class_path(which)]
 
 
 def jar(which, name):
@@ -117,40 +118,27 @@ def jar(which, name):
     return found[0]
 
 
-def go_build(folder, stamp, sources, modules='go.mod'):
+def go_build(folder, stamp, sources):
     """The program of a folder with a module of its own."""
-    go = needs('go', 'golang-go')
+    go = needs('go')
     folder = os.path.join(HERE, folder)
     program = os.path.join(BUILD, stamp)
     environment = dict(os.environ, GOFLAGS='-mod=readonly -buildvcs=false', GOTOOLCHAIN='local')
 
     def build():
-        command([go, 'build', '-modfile=' + modules, '-o', program, '.'], FETCH_SECONDS, cwd=folder, env=environment)
+        command([go, 'build', '-o', program, '.'], FETCH_SECONDS, cwd=folder, env=environment)
 
     version = command([go, 'env', 'GOVERSION'], 60)
-    fetched(stamp, version + contents(*(os.path.join(folder, name) for name in (modules, *sources))), build)
+    fetched(stamp, version + contents(*(os.path.join(folder, name) for name in ('go.mod', *sources))), build)
     return program
 
 
-def go_minor():
-    """7 of Go 1.7."""
-    text = command([needs('go', 'golang-go'), 'env', 'GOVERSION'], 60).strip()
-    found = re.match(r'go1\.(\d+)', text)
-    minor = int(found.group(1)) if found else 0
-    if minor < 21:
-        raise Skip(f'{text} is older than Go 1.21')
-    return minor
-
-
 def go_program():
-    sources = ('main.go', 'member.go', 'pulse.go', 'server_side.go', 'server_side_older.go', 'share.go',
-               'sign_in.go', 'transact.go')
-    return go_build('go', 'go-roundtrip', sources, 'go.mod' if go_minor() >= 26 else 'older.mod')
+    sources = ('main.go', 'member.go', 'pulse.go', 'server_side.go', 'share.go', 'sign_in.go', 'transact.go')
+    return go_build('go', 'go-roundtrip', sources)
 
 
 def sarama():
-    if go_minor() < 26:
-        raise Skip('sarama needs Go 1.26')
     return go_build('sarama', 'go-sarama', ('main.go',))
 
 
@@ -177,7 +165,7 @@ def find(name):
 
 def kafkajs():
     """The folder that has the package."""
-    npm = needs('npm', 'npm')
+    npm = needs('npm')
     folder = os.path.join(BUILD, 'js')
 
     def fetch():
@@ -203,7 +191,7 @@ def member(name):
         return java('client') + ['Member']
     if name == 'go':
         return [go_program(), 'member']
-    return [needs('node', 'nodejs'), os.path.join(scripts, 'member_kafkajs.js'), kafkajs()]
+    return [needs('node'), os.path.join(scripts, 'member_kafkajs.js'), kafkajs()]
 
 
 def transact(name):
@@ -215,7 +203,7 @@ def transact(name):
         return java('client') + ['Transact']
     if name == 'go':
         return [go_program(), 'transact']
-    return [needs('node', 'nodejs'), os.path.join(scripts, 'transact_kafkajs.js'), kafkajs()]
+    return [needs('node'), os.path.join(scripts, 'transact_kafkajs.js'), kafkajs()]
 
 
 def share_worker(name):
@@ -224,8 +212,6 @@ def share_worker(name):
         return [venv_python(), '-B', os.path.join(HERE, 'clients', 'share_librdkafka.py')]
     if name == 'java':
         return java('client') + ['ShareWorker']
-    if go_minor() < 26:
-        raise Skip("franz-go's share consumer needs Go 1.26")
     return [go_program(), 'share']
 
 

@@ -8,7 +8,7 @@ import tempfile
 import clients
 from acl_commands import Teams
 from cluster import wait_until
-from suite import BUILD, HANG_SECONDS, HERE, ROOT, Failure, Skip, command, expect
+from suite import BUILD, HANG_SECONDS, HERE, ROOT, Failure, command, expect
 
 EXAMPLES = os.path.join(ROOT, 'docs', 'examples')
 PASSWORD = 'p\\a"ss'  # needs escapes in sasl.jaas.config
@@ -51,14 +51,12 @@ def java():
     expect_versions(r'<artifactId>.*\s*<version>.*', 'java/pom.xml', pom)
     source = os.path.join(EXAMPLES, 'java', 'Client.java')
     jars, classes = clients.java_jars('client') + '/*', os.path.join(BUILD, 'example-java')
-    words = [clients.needs('javac', 'default-jdk-headless'), '-Xlint:all', '-Werror', '-d', classes, '-cp', jars]
+    words = [clients.needs('javac'), '-Xlint:all', '-Werror', '-d', classes, '-cp', jars]
     clients.fetched('example-java', pom + clients.contents(source), lambda: command([*words, source], HANG_SECONDS))
     return ['java', *clients.JAVA_OPTIONS, '-cp', f'{classes}:{jars}', 'Client']
 
 
 def go():
-    if clients.go_minor() < 26:
-        raise Skip('the example needs Go 1.26')
     expect_versions(r'\S+ v\d\S+', 'go/go.mod', clients.contents(os.path.join(HERE, 'go', 'go.mod')))
     folder = os.path.join(EXAMPLES, 'go')
     program = clients.go_build(folder, 'example-go', ('main.go',))

@@ -30,7 +30,7 @@ class Broker:
 
     def __init__(self, java_options=clients.JAVA_OPTIONS, settings=None):
         self.settings = {**SETTINGS, **(settings or {})}
-        self.java = [clients.needs('java', 'default-jre-headless'), *java_options,
+        self.java = [clients.needs('java'), *java_options,
                      '-cp', clients.java_jars(self.pom) + '/*']
         self.directory = tempfile.mkdtemp(prefix='kafka-', dir=BUILD)
         self.bootstrap = new_address()

@@ -34,9 +34,9 @@ ORDER = record('Order')
 def javascript_client():
     folder = os.path.join(BUILD, 'js-serializers')
     clients.fetched('js-serializers', ' '.join(JAVASCRIPT_PACKAGES), lambda: command(
-        [clients.needs('npm', 'npm'), 'install', '--silent', '--no-audit', '--no-fund', '--ignore-scripts', '--prefix',
+        [clients.needs('npm'), 'install', '--silent', '--no-audit', '--no-fund', '--ignore-scripts', '--prefix',
          folder, *JAVASCRIPT_PACKAGES], clients.FETCH_SECONDS))
-    return ['env', f'NODE_PATH={folder}/node_modules', clients.needs('node', 'nodejs'), 'client.js']
+    return ['env', f'NODE_PATH={folder}/node_modules', clients.needs('node'), 'client.js']
 
 
 def copy_schemas(target, changes):

@@ -12,11 +12,11 @@ import clients
 import schema_rules
 from cluster import MILLRACE, Cluster
 from schema_registry import Registry
-from suite import BUILD, HANG_SECONDS, HERE, Failure, Skip, command, expect
+from suite import BUILD, HANG_SECONDS, HERE, Failure, command, expect
 from upgrade import LoadedCluster
 
 FOLDER = os.path.join(HERE, 'serializers')
-REQUIREMENTS = ('confluent-kafka[avro,json,protobuf]==2.16.1', 'fastavro==1.14.0', 'protobuf==7.37.1',
+REQUIREMENTS = ('confluent-kafka[avro,json,protobuf]==2.16.2', 'fastavro==1.16.0', 'protobuf==7.37.1',
                 'grpcio-tools==1.86.1')
 COMMON = '"id": 9007199254740993, "address": {"city": "Zürich", "zip": 8001}, "weights": [0.5, -2.25]'
 BINARY = (COMMON + ', "status": "PAID", "total": -12.30, "placed": "2026-01-31T23:59:59.123456Z", "counts": {"a": -1}, '
@@ -41,8 +41,6 @@ def python_client():
 
 
 def go_client():
-    if clients.go_minor() < 26:
-        raise Skip("Confluent's serializers need Go 1.26")
     return [clients.go_build('serializers', 'go-serializers', ('main.go',))]
 
 

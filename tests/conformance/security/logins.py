@@ -37,7 +37,7 @@ def programs():
         yield name, lambda name=name: [clients.venv_python(), '-B', os.path.join(scripts, 'sign_in.py'), name]
     yield 'java', lambda: clients.java('client') + ['SignIn']
     yield 'go', lambda: [clients.go_program(), 'sign_in']
-    yield 'kafkajs', lambda: [clients.needs('node', 'nodejs'), os.path.join(scripts, 'sign_in_kafkajs.js'),
+    yield 'kafkajs', lambda: [clients.needs('node'), os.path.join(scripts, 'sign_in_kafkajs.js'),
                               clients.kafkajs()]
 
 
