@@ -5,16 +5,26 @@
 #   config < rpc, runtime < http < client                               common/; only runtime knows libuv
 #   quorum < state < machine < api                                      controller/; only quorum knows the Raft library
 #   log < replica < cluster < server                                    storage-node/
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS common/base/version.h version REGEX "define MILLRACE_VERSION")
 string(REGEX MATCH "[0-9.]+" version "${version}")
 project(millrace VERSION ${version} LANGUAGES C CXX)
 
-set(CMAKE_C_STANDARD 11)
+foreach(language C CXX)
+    set(compiler "${CMAKE_${language}_COMPILER_ID}")
+    set(release "${CMAKE_${language}_COMPILER_VERSION}")
+    if((compiler STREQUAL "GNU" AND release VERSION_LESS 16) OR (compiler STREQUAL "Clang" AND release VERSION_LESS 22))
+        message(FATAL_ERROR "The compiler is too old: ${CMAKE_${language}_COMPILER} is ${compiler} ${release}, and "
+            "Millrace needs GCC 16 or Clang 22. deploy/toolchain.sh installs GCC 16.")
+    endif()
+endforeach()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_CXX_STANDARD 17) # of the wrappers of RE2, RapidJSON and libprotobuf
+set(CMAKE_CXX_STANDARD 23) # of the wrappers of RE2, RapidJSON and libprotobuf
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are no modules, and the scan needs a further program of clang
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -29,9 +39,8 @@ if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
     set(CMAKE_BUILD_TYPE Release)
 endif()
 
-include(CheckCCompilerFlag)
 include(CheckLinkerFlag)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 include(deploy/libraries.cmake)
 include(deploy/ccache.cmake)
 
@@ -40,6 +49,8 @@ if(MILLRACE_WERROR)
     add_compile_options(-Werror)
 endif()
 add_compile_options($<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes> $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>)
+# An initialiser clears a whole union, as with clang, and not only its first member.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 # POSIX and Linux calls are declared everywhere; who may use them is the lint's business (tests/lint).
 add_compile_definitions(_GNU_SOURCE)
 include_directories(${CMAKE_SOURCE_DIR})
@@ -67,11 +78,8 @@ else()
     elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
         add_compile_options(-mbranch-protection=standard)
     endif()
-    check_c_compiler_flag(-ftrivial-auto-var-init=zero HAVE_AUTO_VAR_INIT) # clang before 16 wants more words for it
-    if(HAVE_AUTO_VAR_INIT)
-        add_compile_options(-ftrivial-auto-var-init=zero)
-    endif()
-    add_link_options(-pie -Wl,-z,relro,-z,now)
+    add_compile_options(-ftrivial-auto-var-init=zero)
+    add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now)
     if(CMAKE_BUILD_TYPE STREQUAL "Release")
         add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
     endif()

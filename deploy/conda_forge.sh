@@ -21,7 +21,7 @@ else
     installer=$(mktemp -d "$folder.XXXXXX")
     trap 'rm -rf "$installer"' EXIT
     python3 -m venv "$installer"
-    "$installer/bin/pip" install -q --disable-pip-version-check py-rattler==0.28.0
+    "$installer/bin/pip" install -q --disable-pip-version-check py-rattler==0.30.2
     "$installer/bin/python" - "$folder" "$@" <<'END'
 import asyncio
 import sys

@@ -85,14 +85,16 @@ if(RAPIDJSON_INCLUDE_DIR)
 else()
     string(APPEND missing "  RapidJSON (Debian: rapidjson-dev)\n")
 endif()
-# Debian ships libbacktrace among gcc's own files. The header is copied, because clang must not see those beside it.
-execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=libbacktrace.a OUTPUT_VARIABLE archive)
-get_filename_component(folder "${archive}" DIRECTORY)
-find_library(BACKTRACE_LIBRARY backtrace HINTS "${folder}")
-find_file(BACKTRACE_HEADER backtrace.h HINTS "${folder}/include")
+# Debian ships libbacktrace among the files of its own gcc, which need not be the compiler in use. The header is copied,
+# because another compiler must not see the headers beside it.
+file(GLOB gcc_folders "${CMAKE_SYSROOT}/usr/lib/gcc/${CMAKE_SYSTEM_PROCESSOR}-*/*")
+find_library(BACKTRACE_LIBRARY backtrace PATHS ${gcc_folders})
+find_file(BACKTRACE_HEADER backtrace.h PATHS ${gcc_folders} PATH_SUFFIXES include)
 if(BACKTRACE_LIBRARY AND BACKTRACE_HEADER)
     configure_file("${BACKTRACE_HEADER}" libbacktrace/backtrace.h COPYONLY)
-    add_run_path("${BACKTRACE_LIBRARY}")
+    if(NOT BACKTRACE_LIBRARY MATCHES "\\.a$")
+        add_run_path("${BACKTRACE_LIBRARY}")
+    endif()
 else()
     string(APPEND missing "  libbacktrace (Debian: gcc; source: https://github.com/ianlancetaylor/libbacktrace)\n")
 endif()
@@ -109,7 +111,8 @@ if(missing)
         "CMAKE_PREFIX_PATH:\n${missing}")
 endif()
 
-# A shared C++ library and its caller must use the same runtime.
+# The compiler's runtime may be newer than the system's, so the programs contain it. A shared C++ library and its caller
+# must use the same runtime, however.
 if(RE2_LIBRARY MATCHES "\\.a$" AND PROTOBUF_LIBRARY MATCHES "\\.a$")
-    set(CXX_RUNTIME -static-libstdc++)
+    set(CXX_RUNTIME -static-libstdc++ -static-libgcc)
 endif()

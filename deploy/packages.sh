@@ -2,7 +2,7 @@
 # Installs the packages that Millrace needs, and only those that are missing: Debian's, and for `extended` some of
 # PyPI's, which go to build/tools, and of npm's, which go to node_modules beside their package.json.
 #
-#   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
+#   deploy/packages.sh build        what ./start needs beside the compilers: the libraries, ninja
 #   deploy/packages.sh basics       what ./check needs beside that: cmocka, and in build/pytest PyPI's pytest and client
 #   deploy/packages.sh check        what ./check core needs beside those: more clients and their toolchains
 #   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
@@ -14,6 +14,7 @@
 #   deploy/packages.sh count WHAT   only says how many are needed
 #   deploy/packages.sh libraries    names the libraries that the programs link
 #
+# It installs no compiler that is newer than Debian's, and neither Java, Go nor Node.js: see deploy/toolchain.sh.
 # The Raft library comes from bookworm-backports (bookworm's own 0.15.0 loses committed entries, see
 # docs/decisions/); on trixie and later it is in main. Exit status 0: everything is there.
 set -eu
@@ -24,15 +25,17 @@ case "${1:-}" in
 list | count) only=$1; shift ;;
 esac
 what=${1:-build}
-build="gcc g++ make cmake ninja-build pkg-config python3 libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
+# gcc has libbacktrace. ca-certificates and python3-venv: deploy/toolchain.sh.
+build="gcc make ninja-build pkg-config ca-certificates python3-venv"
+build="$build libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
 build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libgnutls28-dev libre2-dev rapidjson-dev"
 build="$build libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
 # mold links the tests.
-basics="libcmocka-dev ca-certificates python3-venv mold"
-# patch: the bugs of tests/sim/planted. zstd and openssl: the data in tests/released.
-check="$basics kcat default-jdk-headless maven git iproute2 patch zstd openssl"
+basics="libcmocka-dev mold"
+# g++: the upgrade tests. patch: the bugs of tests/sim/planted. zstd and openssl: the data in tests/released.
+check="$basics g++ kcat git iproute2 patch zstd openssl"
 # e2fsprogs, xfsprogs and mount: the file systems that tests/hostile fills up or cuts the power of.
-extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount"
+extended="clang-22 libclang-rt-22-dev e2fsprogs xfsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
 extended="$extended fish mandoc zsh systemd"
 # What finds the first process of a machine in tests/install/recipe.py.
@@ -41,11 +44,11 @@ extended="$extended procps"
 extended="$extended curl"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
 deb="build-essential debhelper"
-bundle="ca-certificates patchelf python3-venv"
-release="$deb $bundle buildah mmdebstrap g++-aarch64-linux-gnu"
+bundle="patchelf"
+release="$deb $bundle buildah mmdebstrap clang-22 binutils-aarch64-linux-gnu"
 extended="$extended $release lintian qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
-extended="$extended clang-tidy shellcheck node-typescript"
+extended="$extended clang-tidy-22 shellcheck node-typescript"
 # The browser of tests/console, and the fonts of its screenshots.
 extended="$extended chromium fonts-inter fonts-dejavu-core"
 # What builds the container image without a daemon, and runs it.
@@ -53,10 +56,6 @@ container="buildah runc"
 extended="$extended $container"
 
 . /etc/os-release
-case "${VERSION_CODENAME:-}" in
-bookworm) ;;
-*) extended=$(echo "$extended" | sed 's/libclang-rt-14-dev/libclang-rt-dev/') ;;
-esac
 case "$what" in
 build) wanted=$build ;;
 basics) wanted="$build $basics" ;;
@@ -77,12 +76,6 @@ installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install 
 satisfied() {
     case "$1" in
     python3-venv) python3 -c 'import ensurepip, venv' 2>/dev/null ;;
-    default-jdk-headless) command -v javac >/dev/null 2>&1 ;;
-    # Go 1.21 is the first that the Go client needs; bookworm's own is 1.19.
-    golang-go) go version 2>/dev/null | grep -qE 'go(1\.(2[1-9]|[3-9][0-9])|[2-9])' ;;
-    maven) command -v mvn >/dev/null 2>&1 ;;
-    nodejs) command -v node >/dev/null 2>&1 ;;
-    npm) command -v npm >/dev/null 2>&1 ;;
     node-typescript) command -v tsc >/dev/null 2>&1 ;;
     # Where the package is too old, it may have been built from source.
     libraft-dev) pkg-config --atleast-version=0.22 raft 2>/dev/null ;;
@@ -156,6 +149,15 @@ case "$only" in
 list) echo $missing; exit 0 ;;
 count) echo "$wanted" | wc -w; exit 0 ;;
 esac
+case "$what" in
+check | chart | container | kubernetes) tools="javac mvn" ;;
+extended) tools="javac mvn go npm" ;;
+*) tools= ;;
+esac
+for tool in $tools; do
+    command -v "$tool" >/dev/null ||
+        { echo "packages: $tool is missing; deploy/toolchain.sh FOLDER tests installs it" >&2; exit 1; }
+done
 if [ -z "$missing" ]; then
     python_tools
     node_tools
@@ -189,7 +191,7 @@ plain=
 newer=
 for package in $missing; do
     case "${VERSION_CODENAME:-}/$package" in
-    bookworm/libraft-dev | bookworm/golang-go) newer="$newer $package" ;;
+    bookworm/libraft-dev) newer="$newer $package" ;;
     *) plain="$plain $package" ;;
     esac
 done

@@ -23,12 +23,13 @@ jobs:
       - name: Install git
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends ca-certificates ccache git python3 zstd
+          apt-get install -y -q --no-install-recommends ca-certificates ccache curl git python3-venv zstd
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
+      - run: deploy/toolchain.sh /opt/toolchain tests && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - uses: actions/cache@v5
         with:
           path: ${{ env.CCACHE_DIR }}

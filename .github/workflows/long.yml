@@ -19,12 +19,13 @@ jobs:
       - name: Install git
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends ca-certificates git python3
+          apt-get install -y -q --no-install-recommends ca-certificates curl git python3-venv
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
+      - run: deploy/toolchain.sh /opt/toolchain tests && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - run: ./check long
         env:
           CHECK_EXCUSED: kubernetes # needs control groups of version 1: run it elsewhere before a release

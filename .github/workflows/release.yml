@@ -17,11 +17,12 @@ jobs:
         run: |
           apt-get update -q
           apt-get upgrade -y -q
-          apt-get install -y -q --no-install-recommends ca-certificates git
+          apt-get install -y -q --no-install-recommends ca-certificates git python3-venv
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - run: deploy/toolchain.sh /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - name: The tag is the version in common/base/version.h
         run: grep -xF "#define MILLRACE_VERSION \"${GITHUB_REF_NAME#v}\"" common/base/version.h
       - run: deploy/release.sh build/files

@@ -23,7 +23,7 @@ Name: millrace
 Version: {version}
 Summary: Real clusters that speak the Kafka protocol, for the tests of applications
 License: Apache-2.0
-Requires-Python: >=3.9
+Requires-Python: >=3.14
 Classifier: Framework :: Pytest
 Classifier: Operating System :: POSIX :: Linux
 Classifier: Typing :: Typed

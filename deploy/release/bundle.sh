@@ -19,8 +19,8 @@ glibc=2
 deploy/packages.sh bundle >&2
 # Debian's builds of these two need a newer glibc than all other files.
 replacements=build/bundled
-deploy/conda_forge.sh $replacements libexpat=2 libgcc=15 >&2
-system=/usr/lib/$(gcc -print-multiarch)
+deploy/conda_forge.sh $replacements libexpat=2 libgcc=16 >&2
+system=/usr/lib/$(uname -m)-linux-gnu
 documents=$folder/share/doc/millrace
 licences=$documents/licences
 mkdir -p "$folder/bin" "$folder/lib/millrace/ossl-modules" "$licences"
@@ -87,10 +87,11 @@ credit "$system/ossl-modules/legacy.so"
 add "$system/ossl-modules/legacy.so" lib/millrace/ossl-modules/legacy.so /..
 # These are compiled into the programs.
 for file in "$system/libprotobuf.a" "$system/libraft.a" "$system/libre2.a" "$system/libsnappy.a" \
-    "$(g++ -print-file-name=libstdc++.a)" "$(gcc -print-file-name=libbacktrace.a)" \
-    /usr/include/rapidjson/rapidjson.h; do
+    "$(/usr/bin/gcc -print-file-name=libbacktrace.a)" /usr/include/rapidjson/rapidjson.h; do
     credit "$file"
 done
+gcc_release=$(gcc -dumpfullversion)
+credit "$system/libstdc++.so.6" "https://ftp.gnu.org/gnu/gcc/gcc-$gcc_release/"
 outdated=$(apt-get --simulate upgrade | while read -r action package _; do
     if [ "$action" = Inst ] && [ -f "$licences/$package" ]; then printf ' %s' "$package"; fi
 done)

@@ -3,8 +3,8 @@
 #
 #   deploy/release/cross_build.sh
 #
-# Debian's ARM64 libraries are unpacked into build/arm64/root when their list changes. Needs the packages mmdebstrap and
-# g++-aarch64-linux-gnu, and a mirror of Debian.
+# Debian's ARM64 libraries are unpacked into build/arm64/root when their list changes. Needs a mirror of Debian, and the
+# packages mmdebstrap, clang-22 and binutils-aarch64-linux-gnu. Debian's cross compiler of GCC is too old.
 set -eu
 cd "$(dirname "$0")/../.."
 work=$(pwd)/build/arm64
@@ -12,7 +12,7 @@ root=$work/root
 # shellcheck source=/dev/null
 suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 
-wanted=$(deploy/packages.sh libraries)
+wanted="libstdc++-12-dev $(deploy/packages.sh libraries)"
 if [ "$(cat "$root/libraries.txt" 2>/dev/null)" != "$wanted" ]; then
     libraries=$wanted
     set -- "deb http://deb.debian.org/debian $suite main"
@@ -22,7 +22,7 @@ if [ "$(cat "$root/libraries.txt" 2>/dev/null)" != "$wanted" ]; then
     fi
     rm -rf "$root" "$root.new"
     mkdir -p "$work"
-    mmdebstrap --quiet --variant=extract --architectures=arm64 --include="libc6-dev libstdc++6 $libraries" \
+    mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries" \
         "$suite" "$root.new" "$@"
     # Absolute links would lead to this machine's own libraries.
     find "$root.new" -type l -lname '/*' | while read -r link; do
@@ -35,6 +35,7 @@ fi
 export CFLAGS=-g0 # the programs are released without debug information
 PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/aarch64-linux-gnu/pkgconfig:$root/usr/share/pkgconfig \
     cmake -G Ninja -B "$work/out" -DMILLRACE_WERROR=ON -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 \
-    -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ -DCMAKE_SYSROOT="$root" \
+    -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_COMPILER=clang++-22 -DCMAKE_SYSROOT="$root" \
+    -DCMAKE_C_COMPILER_TARGET=aarch64-linux-gnu -DCMAKE_CXX_COMPILER_TARGET=aarch64-linux-gnu \
     -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER >/dev/null
 ninja -C "$work/out" -j "$(nproc)" millrace millrace-controller millrace-node

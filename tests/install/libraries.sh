@@ -23,10 +23,10 @@ deploy/conda_forge.sh "$work/others" libprotobuf libcurl re2 expat zlib lz4-c zs
 mkdir -p "$work/debian/include" "$work/debian/lib"
 for name in raft cmocka; do
     cp -p "/usr/include/$name.h" "$work/debian/include"
-    cp -a "/usr/lib/$(gcc -print-multiarch)/lib$name".so* "$work/debian/lib"
+    cp -a "/usr/lib/$(uname -m)-linux-gnu/lib$name".so* "$work/debian/lib"
 done
-cp -p "$(gcc -print-file-name=include/backtrace.h)" "$work/debian/include"
-cp -p "$(gcc -print-file-name=libbacktrace.a)" "$work/debian/lib"
+cp -p "$(/usr/bin/gcc -print-file-name=include/backtrace.h)" "$work/debian/include"
+cp -p "$(/usr/bin/gcc -print-file-name=libbacktrace.a)" "$work/debian/lib"
 
 # The build type None does not optimise, which is quickest.
 cmake=$work/others/bin/cmake

@@ -146,9 +146,10 @@ class Packages(unittest.TestCase):
         page = read("docs/installation.md")
         manual = re.search(r"sudo apt install (gcc (?:.*\\\n)*.*)", page)[1].replace("\\\n", "").split()
         control = re.findall(r"(?m)^ ([a-z0-9-]+).*,?$", read("deploy/debian/control").split("Standards-Version")[0])
-        # cmake's own default is make; a Debian package's build has gcc and make anyway.
+        # cmake's own default is make; a Debian package's build has gcc and make anyway, and no toolchain to fetch.
         self.assertEqual(set(script) - {"ninja-build"}, set(manual))
-        self.assertEqual(set(script) - {"gcc", "g++", "make"}, set(control) - {"debhelper-compat"})
+        self.assertEqual(set(script) - {"gcc", "make", "ca-certificates", "python3-venv"},
+                         set(control) - {"debhelper-compat"})
 
 
 class Unit(unittest.TestCase):

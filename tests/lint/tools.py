@@ -84,7 +84,7 @@ def checkers(build, files):
     """What runs over which of the files. A header is checked through the C files that include it."""
     outside = [path for path in files if not path.startswith("tests/")]
     headers = "|".join(re.escape(path) for path in files if path.endswith((".h", ".hh"))) or "-"
-    tidy = ["clang-tidy", "--quiet", "--config-file=.clang-tidy", "-p", build, f"--header-filter=/({headers})$"]
+    tidy = ["clang-tidy-22", "--quiet", "--config-file=.clang-tidy", "-p", build, f"--header-filter=/({headers})$"]
     return [
         Checker(tidy, [path for path in outside if path.endswith((".c", ".cc"))], alone=True),
         # The analyzer does not know that an assertion of cmocka that fails does not return.

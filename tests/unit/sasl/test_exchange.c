@@ -10,7 +10,7 @@
 
 #define PASSWORD "pencil"
 
-static const uint8_t secret[SASL_SECRET_SIZE] = "a secret of the server's process";
+static const uint8_t secret[SASL_SECRET_SIZE] = "the secret of a server process";
 static const uint64_t number[2] = {1, 2};
 
 /* One user with a kept credential. */
