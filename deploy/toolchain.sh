@@ -15,16 +15,20 @@ folder=$(realpath -m "$1")
 conda=$folder/conda
 machine=$(uname -m)
 
+# The compiler has a folder of its own, so that it does not link the libraries that the other tools bring.
+"$(dirname "$0")/conda_forge.sh" "$folder/gcc" "gxx_impl_linux-${machine#x86_}=16"
 # shellcheck disable=SC2086
-"$(dirname "$0")/conda_forge.sh" "$conda" "gxx_impl_linux-${machine#x86_}=16" cmake=4.4 python=3.14 \
-    ${2:+openjdk=25 nodejs=26}
+"$(dirname "$0")/conda_forge.sh" "$conda" cmake=4.4 python=3.14 ${2:+openjdk=25 nodejs=26}
 
-# conda-forge's GCC would use a C library of its own, and would not see the system's other libraries.
+# By itself, conda-forge's GCC uses a C library of its own, and gives each program a search path to its folder.
+# Without that path, a program must contain the sanitizers' runtime.
+sed -i 's/%{!static:-rpath [^}]*}//' "$folder"/gcc/lib/gcc/*/*/specs
 mkdir -p "$folder/bin"
 for name in cc c++ gcc g++; do
     cat >"$folder/bin/$name" <<END
 #!/bin/sh
-exec "$conda/bin/$machine-conda-linux-gnu-$name" --sysroot=/ -B/usr/lib/$machine-linux-gnu "\$@"
+exec "$folder/gcc/bin/$machine-conda-linux-gnu-$name" --sysroot=/ -B/usr/lib/$machine-linux-gnu \\
+    -static-libasan -static-libubsan -static-libtsan "\$@"
 END
     chmod +x "$folder/bin/$name"
 done
