@@ -74,7 +74,7 @@ uint32_t java_buckets(uint32_t expected, uint32_t count)
 
 uint32_t java_buckets_of_copy(uint32_t count, uint32_t most)
 {
-    const uint32_t expected = count * 4 / 3 + 1;
+    const uint32_t expected = (count * 4 + 2) / 3;
 
     return java_buckets(expected > JAVA_BUCKETS_DEFAULT ? expected : JAVA_BUCKETS_DEFAULT, most);
 }

@@ -16,7 +16,8 @@ uint32_t java_hash_uuid(struct uuid uuid);
 /* The bucket count of a java.util.HashMap that was created with capacity `expected` and has held up to `count`
  * entries. */
 uint32_t java_buckets(uint32_t expected, uint32_t count);
-/* The bucket count of a hash table that was created as a copy of `count` entries and has held up to `most`. */
+/* The bucket count of a hash table that was created as a copy of `count` entries and has held up to `most`.
+ * This is the rule of Java 19 and later. */
 uint32_t java_buckets_of_copy(uint32_t count, uint32_t most);
 /* The capacity of `new HashMap()`. */
 #define JAVA_BUCKETS_DEFAULT 16
