@@ -118,8 +118,8 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "controllers.md#restoring-the-quorum"},
     [PROBLEM_SERVER_TOO_OLD] = {
         "server_too_old", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
-        "A server is refused, because its release is older than the previous one.",
-        "upgrade release by release, or stop all servers and start them on this release",
+        "A server is refused, because its release is older than the previous one, or than the feature levels.",
+        "run this release on it; upgrade an old cluster release by release, or stop it and start it on this one",
         "upgrades.md#from-an-older-release"},
     [PROBLEM_METADATA_LOST] = {
         "metadata_lost", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,

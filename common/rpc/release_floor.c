@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-bool release_is_too_old(struct string version)
+bool release_is_before(struct string version, const char *release)
 {
     char text[32];
 
     (void)snprintf(text, sizeof(text), "%.*s", STRING_ARGS(version));
-    return strverscmp(text, RELEASE_FLOOR) < 0;
+    return strverscmp(text, release) < 0;
 }

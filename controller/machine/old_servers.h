@@ -15,8 +15,9 @@ struct old_servers {
         struct machine *machine; /* NULL: the slot is free */
         int32_t id;
     } questions[QUORUM_MEMBERS_MAX];
-    char last[96];     /* describes the server that was refused last */
-    uint64_t until_ns; /* a node is reported until then */
+    char last[96];      /* describes the server that was refused last */
+    const char *remedy; /* static */
+    uint64_t until_ns;  /* a node is reported until then */
     int32_t last_id;
     bool is_controller; /* which is reported until it connects again */
 };
