@@ -13,6 +13,7 @@
 
 #define FEATURES_MAX 16
 #define EXIT_UNREADABLE 3
+#define CHECK_WAIT_MS 2000
 
 /* One feature: where it is, and how far it can go. */
 struct feature {
@@ -119,7 +120,7 @@ static bool name_earlier_releases(const struct features *features)
             }
         }
         if (held.size > 0) {
-            cli_note("%s runs the previous release: it supports %.*s", server->name.data, (int)held.size,
+            cli_note("%s needs an upgrade: it supports %.*s", server->name.data, (int)held.size,
                      (const char *)held.data);
             any = true;
         }
@@ -356,20 +357,42 @@ static int judge_levels(struct cli *cli, const struct api_versions_response *bod
     return EXIT_DONE;
 }
 
-/* Whether this release cannot run beside the server's. Prints the error. */
-static bool runs_too_old_release(struct server *server, int8_t endpoint_type)
+/* Whether a server of this kind that `lister` knows is too old for this release to run beside it. Prints an error for
+ * each. A server that does not respond is passed over, because the check must also work while some are down. */
+static bool any_is_too_old(struct server *lister, int8_t type, const char *role)
 {
-    const struct describe_cluster_request request = {.endpoint_type = endpoint_type, .include_self = true};
-    struct reply reply = {.done = false};
-    const struct describe_cluster_response *body = server_query(server, API_DESCRIBE_CLUSTER, &request, &reply);
-    const bool too_old = body != NULL && release_is_too_old(body->self_count > 0 ? body->self->version : STRING(""));
+    const struct describe_cluster_request request = {.endpoint_type = type, .include_self = true};
+    struct reply listing = {.done = false};
+    const struct describe_cluster_response *listed = cluster_describe(lister, type, &listing);
+    bool any = false;
 
-    if (too_old) {
-        cli_error("%s runs a release before " RELEASE_FLOOR ", so a rolling upgrade is not possible", server->name);
-        cli_hint(RELEASE_FLOOR_REMEDY);
+    for (int32_t i = 0; listed != NULL && i < listed->brokers_count; i++) {
+        struct server *server = server_at_host(lister->session, listed->brokers[i].host, listed->brokers[i].port);
+        struct reply reply = {.done = false};
+        const struct describe_cluster_response *body =
+            server_wait(server, CHECK_WAIT_MS) ? server_query(server, API_DESCRIBE_CLUSTER, &request, &reply) : NULL;
+
+        if (body != NULL && body->error_code == ERROR_NONE &&
+            release_is_too_old(body->self_count > 0 ? body->self->version : STRING(""))) {
+            cli_error("%s %d runs a release before " RELEASE_FLOOR ", so a rolling upgrade is not possible", role,
+                      listed->brokers[i].broker_id);
+            any = true;
+        }
+        reply_deinit(&reply);
     }
-    reply_deinit(&reply);
-    return too_old;
+    reply_deinit(&listing);
+    return any;
+}
+
+static int judge_releases(struct server *lister)
+{
+    const bool controllers = server_is_controller(lister) && any_is_too_old(lister, CLUSTER_CONTROLLERS, "controller");
+
+    if (any_is_too_old(lister, CLUSTER_NODES, "node") || controllers) {
+        cli_hint(RELEASE_FLOOR_REMEDY);
+        return EXIT_UNREADABLE;
+    }
+    return EXIT_DONE;
 }
 
 /* Any server knows the levels, so this also works while the quorum is lost. */
@@ -377,7 +400,6 @@ static int check_release(struct cli *cli)
 {
     struct session *session = cli_session(cli);
     struct reply reply = {.done = false};
-    int8_t endpoint_type = CLUSTER_CONTROLLERS;
     int code = EXIT_FAILED;
 
     if (session == NULL) {
@@ -392,11 +414,11 @@ static int check_release(struct cli *cli)
         reply_deinit(&reply);
         reply = (struct reply){.done = false};
         server = session_node(session);
-        endpoint_type = CLUSTER_NODES;
         body = server != NULL ? get_versions(server, &reply) : NULL;
     }
     if (body != NULL && body->finalized_features_count > 0) {
-        code = runs_too_old_release(server, endpoint_type) ? EXIT_UNREADABLE : judge_levels(cli, body);
+        code = judge_releases(server);
+        code = code == EXIT_DONE ? judge_levels(cli, body) : code;
     } else if (server != NULL) {
         cli_error("%s did not report the cluster's feature levels", server->name);
         cli_hint("check the cluster: millrace status");

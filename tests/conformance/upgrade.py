@@ -213,9 +213,13 @@ class FromOldLevels(FromPrevious):
         """The active controller has not migrated anything, as when a machine has a server of each kind."""
         for number in (1, 2, 3):
             self.restart('node', number)
-        self.run('topic', 'create', 'saved', '-p', '1', '-c', 'remote.backup.enable=true', program=self.previous)
-        self.run('produce', 'saved', input='backed up\n')
-        self.run('store', 'backup', program=self.previous)
+        self.run('topic', 'create', 'tiered', '-p', '1', '-c', 'remote.storage.enable=true', '-c', 'segment.ms=1000')
+
+        def uploaded():
+            self.run('produce', 'tiered', input='a record\n')
+            return json.loads(self.run('status', '--wait', '-o', 'json'))['tiering']['remote_bytes'] > 0
+
+        wait_until('an upload', HANG_SECONDS, uploaded)
 
     def the_formats_are_raised(self):
         expect('the levels without millrace upgrade', FORMATS, self.levels())
@@ -227,7 +231,6 @@ class BesideTooOld(LoadedCluster):
     """`dev restart` does not wait for a server that is refused, so these steps start the programs themselves."""
 
     def start_apart(self, program, role, number):
-        self.run('dev', 'kill', role, str(number))
         log = os.path.join(self.home, f'{role}-{number}-apart.log')
         with open(log, 'w', encoding='utf-8') as output:
             return log, ServerProcess([f'{program}-{role}', '--config', f'.local/{role}-{number}.properties'],
@@ -239,6 +242,25 @@ class BesideTooOld(LoadedCluster):
         self.run_until_done('topic', 'create', 'meanwhile', '--if-not-exists', '--replicas', '2')
 
 
+class BackTooLate(BesideTooOld):
+    STEPS = ('start', 'the_previous_release_is_refused', 'nothing_is_lost')
+
+    def start(self):
+        self.up(MILLRACE)
+        self.begin_load()
+
+    def the_previous_release_is_refused(self):
+        for role, number in (('controller', 103), ('node', 3)):
+            self.run('dev', 'kill', role, str(number))
+            self.run_until_done('topic', 'create', f'without-{role}', '--if-not-exists', '--replicas', '2')
+            _, process = self.start_apart(previous_release(), role, number)
+            with process:
+                wait_until(f'the refusal of the {role}', HANG_SECONDS, lambda server=f'{role} {number}':
+                           f'{server} runs release 0.8.0, and is refused: start it on' in self.problems())
+                process.stop()
+            self.restart(role, number)
+
+
 class TooOldServers(BesideTooOld):
     STEPS = ('start', 'a_node_is_refused', 'a_controller_is_refused', 'nothing_is_lost')
 
@@ -248,6 +270,7 @@ class TooOldServers(BesideTooOld):
         self.begin_load()
 
     def is_refused(self, role, number):
+        self.run('dev', 'kill', role, str(number))
         _, process = self.start_apart(too_old_release(), role, number)
         with process:
             self.await_refusal(f'{role} {number}')
@@ -270,13 +293,16 @@ class UpgradedTooFar(BesideTooOld):
         self.begin_load()
 
     def the_command_warns(self):
-        expect_in('the check', 'a rolling upgrade is not possible', self.refusal('upgrade', '--check', code=3))
+        said = self.refusal('upgrade', '--check', code=3)
+        for server in ('controller 102', 'node 3'):
+            expect_in('the check', f'{server} runs a release before', said)
         with open(os.path.join(self.home, '.local', 'profile'), encoding='utf-8') as file:
             nodes = re.search(r'(?m)^bootstrap=(.*)', file.read())[1]
         expect('a notice of mixed releases', False,
                'different releases' in command([MILLRACE, 'status', '--wait', '--bootstrap', nodes], HANG_SECONDS))
 
     def a_controller_stays_apart(self):
+        self.run('dev', 'kill', 'controller', '103')
         log, process = self.start_apart(MILLRACE, 'controller', 103)
         with process:
             wait_until('the refusal', HANG_SECONDS, lambda: 'server_too_old' in pathlib.Path(log).read_text())
@@ -285,6 +311,7 @@ class UpgradedTooFar(BesideTooOld):
         self.restart('controller', 103, too_old_release())
 
     def a_node_exits(self):
+        self.run('dev', 'kill', 'node', '3')
         with WATCH.allow_error_exits():
             log, process = self.start_apart(MILLRACE, 'node', 3)
             with process:
@@ -300,7 +327,8 @@ class UpgradedTooFar(BesideTooOld):
 
 def run(suite):
     for title, kind in (('from the previous release', FromPrevious), ('from old levels', FromOldLevels),
-                        ('servers that are too old', TooOldServers), ('upgraded too far', UpgradedTooFar)):
+                        ('servers that are too old', TooOldServers), ('upgraded too far', UpgradedTooFar),
+                        ('back too late', BackTooLate)):
         upgrade = kind()
         try:
             for step in kind.STEPS:
