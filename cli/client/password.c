@@ -40,10 +40,12 @@ int password_from_file(FILE *file, char password[PASSWORD_MAX])
     }
     if (ferror(file) != 0) {
         error = errno;
-    } else if (!text_skip_mark(&text) || memchr(text.data, '\0', text.size) != NULL) {
-        error = EILSEQ; /* a zero byte, as in UTF-16 without a mark, would cut the password short */
+    } else if (!text_skip_mark(&text)) {
+        error = EILSEQ;
     } else if (text.size > PASSWORD_MAX - 2) {
         error = EFBIG;
+    } else if (!utf8_valid(text) || memchr(text.data, '\0', text.size) != NULL) {
+        error = EINVAL; /* a zero byte, as in UTF-16 without a mark, would cut the password short */
     }
     while (text.size > 0 && text.data[text.size - 1] == '\r') {
         text.size--;
@@ -67,6 +69,8 @@ static bool read_file(const char *path, char password[PASSWORD_MAX])
 
     if (error == EFBIG) {
         cli_error("%s: cannot read a password of at most %d bytes from the first line", name, PASSWORD_MAX - 2);
+    } else if (error == EINVAL) {
+        cli_error("cannot read %s: the password is not UTF-8 text; save it as UTF-8", name);
     } else if (error != 0) {
         cli_error("cannot read %s: %s", name, text_file_error(error));
     } else if (password[0] != '\0' && strchr(" \t", password[strlen(password) - 1]) != NULL) {

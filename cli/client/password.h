@@ -9,7 +9,8 @@
 #define PASSWORD_MAX 1024
 
 /* Reads the first line of `file`, without its line end and byte-order mark. An empty file gives an empty password.
- * Returns 0 or an errno for text_file_error, which is EFBIG if the line has more than PASSWORD_MAX - 2 bytes. */
+ * Returns 0 or an errno for text_file_error, which is EFBIG if the line has more than PASSWORD_MAX - 2 bytes,
+ * and EINVAL if it is not UTF-8 or has a zero byte. */
 MUST_USE int password_from_file(FILE *file, char password[PASSWORD_MAX]);
 
 /* Reads a password: the first line of --password-file (which the command must declare; "-": standard input), else what

@@ -131,7 +131,15 @@ static void recognize(struct produce_source *source)
     struct stat file;
 
     if (source->begun || input->options.whole || input->options.json || input->options.delimiter.data != NULL ||
-        input->options.key_delimiter.data != NULL || !text_skip_mark(&start)) {
+        !text_skip_mark(&start)) {
+        return;
+    }
+    const struct string separator = input->options.key_delimiter;
+
+    if (separator.data != NULL) {
+        if (memchr(start.data, '\0', start.size) != NULL && memchr(separator.data, '\0', separator.size) == NULL) {
+            cli_note("warning: %s is not UTF-8 text, but is split into lines", source_name(source));
+        }
         return;
     }
     input->is_text = produce_has_text_lines(start);

@@ -34,8 +34,8 @@ static bool is_lines(const struct produce_input *input)
 
 #define BIT(c) (UINT32_C(1) << (c))
 #define TEXT_CONTROLS (BIT('\t') | BIT('\n') | BIT('\f') | BIT('\r') | BIT('\033'))
-/* Hive separates fields, items and map keys with these. */
-#define FIELD_SEPARATORS (BIT(1) | BIT(2) | BIT(3))
+/* The separators of Hive, of ASCII and of HL7, which count as one kind. */
+#define FIELD_SEPARATORS (BIT(1) | BIT(2) | BIT(3) | BIT('\v') | BIT(0x1c) | BIT(0x1d) | BIT(0x1e) | BIT(0x1f))
 
 /* The set of the control characters in `bytes` that ordinary text lacks. */
 static uint32_t unusual_controls(struct bytes bytes)

@@ -496,13 +496,14 @@ class Records:
         files = ((b'1\x01alice\n2\x01bob', '7 5'), (b'\xef\xbb\xbf1\x01alice\r\n2\x01bob\r\n', '7 5'),
                  (b'1\x01Ren\xe9\n2\x01a\x02b\x03c\n', '6 7'), (b'\x1e{}\n\x1e[1]\n', '3 4'),
                  (b'a,b\r\nc,d\r\n\x1a', '3 3 1'), (b'\x1b[1mab\x08c\nd\n', '8 1'),
-                 (b'\x12\x0a0123456789', '12'), (b'\x12\x05alice\x20\x0a', '9'))
+                 (b'\x0bMSH\x1c\r\n' * 2, '5 5'), (b'\x12\x0a0123456789', '12'), (b'\x12\x05alice\x20\x0a', '9'))
         for number, (data, sizes) in enumerate(files):
             (self.folder / 'input').write_bytes(data)
             self.topic(f'export{number}')
             self.call('produce', f'export{number}', 'input')
             expect(f'the sizes of the records of {data}', sizes,
                    self.call('consume', f'export{number}', '--exit', '--format', '%S ').stdout.strip())
+        expect_in('warning', 'is not UTF-8 text', self.call('produce', 'export0', '-K', ':', text='k\0:\0a\0').stderr)
 
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)

@@ -192,7 +192,7 @@ static void assert_password(struct string contents, const char *expected)
 
     assert_non_null(file);
     assert_int_equal(fwrite(contents.data, 1, contents.size, file), contents.size);
-    rewind(file);
+    assert_int_equal(fseek(file, 0, SEEK_SET), 0);
     assert_int_equal(password_from_file(file, password) == 0, expected != NULL);
     assert_string_equal(password, expected != NULL ? expected : "");
     assert_int_equal(fclose(file), 0);
@@ -210,6 +210,7 @@ static void a_password_is_the_first_line_of_a_utf8_file(void **state)
     assert_password(STRING("\xff\xfep\0\xe9\0\r\0\n\0"), NULL);
     assert_password(STRING("\xfe\xff\0p\x01\n\0\n"), NULL);
     assert_password(STRING("S\0e\0c\0\n\0"), NULL);
+    assert_password(STRING("caf\xe9\n"), NULL);
     memset(longest, 'x', PASSWORD_MAX - 2);
     assert_password(string_of(longest), longest);
     longest[PASSWORD_MAX - 2] = 'x';
