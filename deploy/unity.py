@@ -40,12 +40,12 @@ class Names:
     def private(self) -> set[str]:
         return self.defined - self.included
 
-    def disturbs(self, other: "Names") -> bool:
+    def disturbs(self, other: Names) -> bool:
         private = self.private()
         return not (private.isdisjoint(other.defined) and private.isdisjoint(other.included)
                     and self.macros.isdisjoint(other.used))
 
-    def merged(self, other: "Names") -> "Names":
+    def merged(self, other: Names) -> Names:
         return Names(self.defined | other.defined, self.macros | other.macros, self.used | other.used,
                      self.included | other.included)
 

@@ -32,7 +32,7 @@ class Side(NamedTuple):
     variables: dict[str, str]
 
     @classmethod
-    def parse(cls, text: str) -> 'Side':
+    def parse(cls, text: str) -> Side:
         name, rest = text.split('=', 1)
         programs, *words = rest.split(',')
         pairs = dict(word.split('=', 1) for word in words)
@@ -77,7 +77,7 @@ class Cluster:
         self.deleted: list[Topic] = []
 
     @contextlib.contextmanager
-    def running(self) -> Iterator['Cluster']:
+    def running(self) -> Iterator[Cluster]:
         self.home.mkdir()
         self.data.mkdir()
         try:

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """What ./start says on a system without apt that lacks tools or libraries. Compiles nothing."""
-import os
 import pathlib
 import shutil
 import subprocess

@@ -9,7 +9,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import tools  # noqa: E402
 
 FAULTS = {
-    "a.c": ("clang-tidy", "int a(const int *b)\n{\n    return b == 0 ? *b : 1;\n}\n"),
+    "a.c": ("clang-tidy-22", "int a(const int *b)\n{\n    return b == 0 ? *b : 1;\n}\n"),
     "a.sh": ("shellcheck", "#!/bin/sh\n# Removes.\nrm -rf $1\n"),
     "a.py": ("ruff", "import os\n"),
     "b.py": ("mypy", "def a(b: int) -> str:\n    return b\n"),

@@ -2,12 +2,10 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 PATIENCE_S = 60
 # Errors that pass: leaders and coordinators that are being elected, are loading, or are busy.
 PASSING = (3, 5, 6, 7, 9, 14, 15, 16, 19, 51, 74, 75, 78)
-T = TypeVar("T")
 
 
 class CannotRun(Exception):
@@ -22,7 +20,7 @@ class NotYet(Failed):
     """A failure if it stays so."""
 
 
-def patiently(attempt: Callable[[], T], seconds: float = PATIENCE_S) -> T:
+def patiently[T](attempt: Callable[[], T], seconds: float = PATIENCE_S) -> T:
     deadline = time.monotonic() + seconds
     while True:
         try:

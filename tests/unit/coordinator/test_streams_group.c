@@ -260,10 +260,10 @@ static void obey(struct client *client)
 {
     bool gave = false;
 
-    for (size_t i = 0; i < sizeof(client->has); i++) {
+    for (size_t i = 0; i < sizeof(client->has) / sizeof(bool); i++) {
         gave |= ((bool *)client->has)[i] && !((bool *)client->granted)[i];
     }
-    for (size_t i = 0; i < sizeof(client->has); i++) {
+    for (size_t i = 0; i < sizeof(client->has) / sizeof(bool); i++) {
         bool *has = &((bool *)client->has)[i];
         const bool granted = ((bool *)client->granted)[i];
 

@@ -373,7 +373,7 @@ static void small_segments_become_one(void **state)
         send_more(world, &model);
     }
     assert_true(compact(world, &outcome));
-    before = (size_t)world_count_files(world, ".log");
+    before = world_count_files(world, ".log");
     assert_true(before > 10);
     send_more(world, &model);
     world->config.min_cleanable_ratio = 0;

@@ -330,7 +330,7 @@ static void test_nobody_asks_for_who_follows_no_more(void **given)
 {
     struct state *state = *given;
     const int32_t both[] = {1, 2};
-    int other;
+    int other = 0;
 
     hear(state, 2, 20, 20, 1);
     hear(state, 3, 20, 20, 1);

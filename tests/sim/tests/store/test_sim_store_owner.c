@@ -20,7 +20,6 @@
 
 ERROR_OF(add_raft_voter, error_code)
 ERROR_OF(remove_raft_voter, error_code)
-ERROR_OF(update_features, error_code)
 
 static struct twin twin;
 

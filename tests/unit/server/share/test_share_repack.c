@@ -167,7 +167,7 @@ static void append_batch(struct buffer *log, int64_t base, const char *shape)
 static void expect_verdicts(const struct buffer *log, const char *expected)
 {
     struct share_range ranges[32];
-    struct record_sieve sieve = {.acquired = {ranges, 0}, .records_max = RECORDS_MAX};
+    struct record_sieve sieve = {.acquired = {ranges, 0, 0}, .records_max = RECORDS_MAX};
     struct bytes rest = buffer_bytes(log);
     struct batch_header header;
     struct bytes batch;
