@@ -33,7 +33,8 @@ class GuardedCluster:
         self.settings = list(settings)
         self.processes = {}
         self.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout',
-                     self.path('ca.key'), '-out', self.path('ca.pem'), '-subj', '/CN=authority')
+                     self.path('ca.key'), '-out', self.path('ca.pem'), '-subj', '/CN=authority', '-addext',
+                     'keyUsage=keyCertSign')
         self.issue('server')
 
     def path(self, name):
@@ -52,7 +53,7 @@ class GuardedCluster:
         signer = ['-CA', self.path('ca.pem'), '-CAkey', self.path('ca.key')] if signed else []
         self.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key,
                      '-out', self.path('new.crt'), '-subj', '/CN=' + name, '-addext', 'subjectAltName=IP:127.0.0.1',
-                     *signer)
+                     '-addext', 'basicConstraints=CA:FALSE', *signer)
         certificate = self.read('new.crt')
         with open(key, 'a', encoding='utf-8') as file:
             file.write(certificate)

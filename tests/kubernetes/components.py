@@ -107,6 +107,7 @@ def write_pause_image():
 def write_credentials():
     """One administrator's token serves all components and tests."""
     execute("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "30", "-subj", "/CN=testbed",
+            "-addext", "keyUsage=keyCertSign,digitalSignature",
             "-addext", f"subjectAltName=IP:{PLANE},IP:{API_SERVICE}", "-keyout", "api.key", "-out", "api.crt")
     token = secrets.token_hex()
     write("tokens.csv", f"{token},tester,tester,system:masters\n")

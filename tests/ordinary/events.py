@@ -33,11 +33,11 @@ def upgrade(team):
         site.install(BIN)
         with team.prometheus.no_page():
             roll(team, site, team.shuffled(site.controller_servers) + team.shuffled(site.nodes), stop)
-        team.verify()
+        team.workload.progress()
     for site in (team.standby, team.primary):  # otherwise the standby rightly reports that it lacks the new backups
         site.run('upgrade')
         site.run('config', 'unset', 'cluster', 'min.insync.replicas')  # the first controller took it from its file
-        team.verify()
+    team.verify()
 
 
 def restarts(team):

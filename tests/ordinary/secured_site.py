@@ -32,7 +32,7 @@ class SecuredSite(Site):
         new = pathlib.Path(self.directory, 'new.pem')
         certificate = openssl(*NEW_CERTIFICATE, '-keyout', new, '-subj', f'/CN={server.name}', '-days', '730',
                               '-addext', 'subjectAltName=IP:127.0.0.1', '-CA', self.authority,
-                              '-CAkey', self.authority_key).decode()
+                              '-CAkey', self.authority_key, '-addext', 'basicConstraints=CA:FALSE').decode()
         new.write_text(new.read_text() + certificate)
         new.replace(server.settings['ssl.keystore.location'])
         return ssl.PEM_cert_to_DER_cert(certificate)

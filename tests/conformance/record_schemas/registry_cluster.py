@@ -47,7 +47,7 @@ def contains(got, expected):
     if isinstance(expected, dict):
         return isinstance(got, dict) and all(contains(got.get(name), each) for name, each in expected.items())
     if isinstance(expected, list):
-        return isinstance(got, list) and len(got) == len(expected) and all(map(contains, got, expected))
+        return isinstance(got, list) and len(got) == len(expected) and all(map(contains, got, expected, strict=True))
     return got == expected
 
 

@@ -62,7 +62,7 @@ def alike(expected, got):
     if isinstance(expected, dict) and isinstance(got, dict):
         return list(expected) == list(got) and alike(list(expected.values()), list(got.values()))
     if isinstance(expected, list) and isinstance(got, list):
-        return len(expected) == len(got) and all(map(alike, expected, got))
+        return len(expected) == len(got) and all(map(alike, expected, got, strict=True))
     if isinstance(expected, decimal.Decimal) and isinstance(got, decimal.Decimal | int):
         return math.isclose(expected, got, rel_tol=2e-7, abs_tol=1e-45)
     return expected == got and isinstance(expected, bool) == isinstance(got, bool)

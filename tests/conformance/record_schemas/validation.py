@@ -148,7 +148,8 @@ class Steps:
         self.plain.register('copied-value', 3)
         await_equal('the copy of _schemas', True,
                     lambda: 'copied-value' in target.attempt('consume', '_schemas', '--exit').stdout)
-        target.run('mirror', 'accept', 'old', 'setting_not_copied:_schemas/remote.backup.enable', '--yes')
+        target.run('mirror', 'accept', 'old', 'default_differs:remote.backup.enable',
+                   'setting_not_copied:_schemas/remote.backup.enable', '--yes')
         target.run('mirror', 'promote', 'old', '--yes', '--timeout', str(HANG_SECONDS // 2))
         target.send('copied', framed(3))
         target.expect_refusal('copied', 'text\n', 'has no schema id')

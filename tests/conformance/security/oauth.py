@@ -30,7 +30,7 @@ SETTINGS = ('listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:
 ERROR = '{"status":"invalid_token"}'
 AUTHENTICATION_FAILED = 58
 # What each client says of the error challenge. kafkajs ignores it, sends a request and is disconnected.
-REFUSED = {'java': 'invalid_token', 'librdkafka': 'invalid_token', 'go': 'oauth', 'kafkajs': 'onnection'}
+REFUSED = {'java': 'invalid_token', 'librdkafka': 'invalid_token', 'go': 'invalid_token', 'kafkajs': 'onnection'}
 # No proxy may come between the programs and loopback.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.lower().endswith('_proxy')}
 

@@ -55,7 +55,8 @@ class Certified:
     def certify(self, name, subject, *options):
         command([clients.needs('openssl', 'openssl'), 'req', '-x509', '-newkey', 'ec', '-pkeyopt',
                  'ec_paramgen_curve:P-256', '-noenc', '-subj', subject, '-keyout', self.path(name + '.key'), '-out',
-                 self.path(name + '.crt'), *options], HANG_SECONDS)
+                 self.path(name + '.crt'), '-addext', 'keyUsage=keyCertSign,digitalSignature', *options],
+                HANG_SECONDS)
         self.write(name + '.pem', self.read(name + '.key') + self.read(name + '.crt'))
 
     def start(self, stack, name, *settings):

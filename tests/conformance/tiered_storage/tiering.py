@@ -374,7 +374,7 @@ class Tiering(TieredCluster):
         uploaded = self.kill_all_under_load('busy')
         expect_in('what the restore says is missing', 'lost', self.wipe_and_restore(login_port := free_port()))
         ends = self.offsets('busy', LATEST)
-        expect(f'the ends {ends} are beyond {uploaded}', True, all(map(operator.gt, ends, uploaded)))
+        expect(f'the ends {ends} are beyond {uploaded}', True, all(map(operator.gt, ends, uploaded, strict=True)))
         # The producer sends its numbers to the partitions in turn.
         self.written['busy'] = [[(offset, f'... {offset * PARTITIONS + partition}') for offset in range(end)]
                                 for partition, end in enumerate(ends)]

@@ -208,11 +208,18 @@ static void retention_goes_on_after_a_restart_and_without_controllers(void **sta
 
 /* --- old timestamps --- */
 
+/* A job, so that the client's memory belongs to its process. */
+static void add_leader_as_bootstrap(struct rig *own)
+{
+    kafka_client_bootstrap(&own->client, string_of(sim_process_name(node(0))), CLUSTER_NODE_PORT);
+    finish_job(own);
+}
+
 static void an_import_ages_from_its_append_on_every_replica(void **state)
 {
     (void)state;
     begin(NODES, CREATE_TIME);
-    kafka_client_bootstrap(&rig.client, string_of(sim_process_name(node(0))), CLUSTER_NODE_PORT);
+    run(&rig, add_leader_as_bootstrap);
     cluster_stop(rig.scene.cluster, node(2));
     settle();
     produce(&rig, 0, RECORDS, 0);
