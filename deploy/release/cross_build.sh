@@ -33,6 +33,7 @@ if [ "$(cat "$root/libraries.txt" 2>/dev/null)" != "$wanted" ]; then
 fi
 
 export CFLAGS=-g0 # the programs are released without debug information
+export CXXFLAGS=-Wno-deprecated-declarations # which clang finds inside libstdc++ 12
 PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/aarch64-linux-gnu/pkgconfig:$root/usr/share/pkgconfig \
     cmake -G Ninja -B "$work/out" -DMILLRACE_WERROR=ON -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 \
     -DCMAKE_C_COMPILER=clang-22 -DCMAKE_CXX_COMPILER=clang++-22 -DCMAKE_SYSROOT="$root" \

@@ -142,7 +142,7 @@ class S3Server(Store):
     def make_certificates(self):
         authority = self.certify('ca.pem', 'ca.key', 'authority', '-addext', 'keyUsage=keyCertSign')
         self.certify('public.crt', 'private.key', 'store', '-addext', f'subjectAltName=IP:{HOST}', '-CA', 'ca.pem',
-                     '-CAkey', 'ca.key')
+                     '-CAkey', 'ca.key', '-addext', 'basicConstraints=CA:FALSE')
         self.settings['remote.storage.s3.ca.file'] = authority
         return ssl.create_default_context(cafile=authority)
 

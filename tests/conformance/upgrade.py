@@ -1,6 +1,7 @@
 """Rolling upgrades from the previous release under load, back, and forward again lose no record, and an older release
 is refused. Both releases are built from the repository's history, unless MILLRACE_PREVIOUS and MILLRACE_TOO_OLD name
 their `millrace`."""
+import contextlib
 import fcntl
 import json
 import os
@@ -230,11 +231,17 @@ class FromOldLevels(FromPrevious):
 class BesideTooOld(LoadedCluster):
     """`dev restart` does not wait for a server that is refused, so these steps start the programs themselves."""
 
-    def start_apart(self, program, role, number):
+    @contextlib.contextmanager
+    def running_apart(self, program, role, number):
+        """Gives the path of the server's log and its process, and stops it at the end."""
         log = os.path.join(self.home, f'{role}-{number}-apart.log')
         with open(log, 'w', encoding='utf-8') as output:
-            return log, ServerProcess([f'{program}-{role}', '--config', f'.local/{role}-{number}.properties'],
-                                      cwd=self.home, stdout=output, stderr=output)
+            process = ServerProcess([f'{program}-{role}', '--config', f'.local/{role}-{number}.properties'],
+                                    cwd=self.home, stdout=output, stderr=output)
+        try:
+            yield log, process
+        finally:
+            process.stop()
 
     def await_refusal(self, server):
         wait_until(f'the refusal of {server}', HANG_SECONDS,
@@ -253,11 +260,9 @@ class BackTooLate(BesideTooOld):
         for role, number in (('controller', 103), ('node', 3)):
             self.run('dev', 'kill', role, str(number))
             self.run_until_done('topic', 'create', f'without-{role}', '--if-not-exists', '--replicas', '2')
-            _, process = self.start_apart(previous_release(), role, number)
-            with process:
+            with self.running_apart(previous_release(), role, number):
                 wait_until(f'the refusal of the {role}', HANG_SECONDS, lambda server=f'{role} {number}':
                            f'{server} runs release 0.8.0, and is refused: start it on' in self.problems())
-                process.stop()
             self.restart(role, number)
 
 
@@ -271,10 +276,8 @@ class TooOldServers(BesideTooOld):
 
     def is_refused(self, role, number):
         self.run('dev', 'kill', role, str(number))
-        _, process = self.start_apart(too_old_release(), role, number)
-        with process:
+        with self.running_apart(too_old_release(), role, number):
             self.await_refusal(f'{role} {number}')
-            process.stop()
         self.restart(role, number)
 
     def a_node_is_refused(self):
@@ -303,19 +306,15 @@ class UpgradedTooFar(BesideTooOld):
 
     def a_controller_stays_apart(self):
         self.run('dev', 'kill', 'controller', '103')
-        log, process = self.start_apart(MILLRACE, 'controller', 103)
-        with process:
+        with self.running_apart(MILLRACE, 'controller', 103) as (log, _):
             wait_until('the refusal', HANG_SECONDS, lambda: 'server_too_old' in pathlib.Path(log).read_text())
             self.run_until_done('topic', 'create', 'meanwhile', '--if-not-exists')
-            process.stop()
         self.restart('controller', 103, too_old_release())
 
     def a_node_exits(self):
         self.run('dev', 'kill', 'node', '3')
-        with WATCH.allow_error_exits():
-            log, process = self.start_apart(MILLRACE, 'node', 3)
-            with process:
-                expect('the exit code', 1, process.wait(HANG_SECONDS))
+        with WATCH.allow_error_exits(), self.running_apart(MILLRACE, 'node', 3) as (log, process):
+            expect('the exit code', 1, process.wait(HANG_SECONDS))
         expect_in('its log', 'the controllers run release 0.7.0, which is too old', pathlib.Path(log).read_text())
         self.restart('node', 3, too_old_release())
 

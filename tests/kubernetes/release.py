@@ -255,7 +255,8 @@ class Release:
         """Puts a new certificate, with the names that the manual asks for, into the Secret. Returns it."""
         new_key = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
         if not (self.folder / "ca.crt").exists():
-            self.run(*new_key, "-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.crt")
+            self.run(*new_key, "-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.crt",
+                     "-addext", "keyUsage=keyCertSign")
         names = [f"DNS:*.{self.name}-pods.{self.domain}", f"DNS:{self.name}.{self.domain}",
                  f"DNS:{self.name}-registry.{self.domain}",
                  *(f"IP:{machine_address(number)}" for number in MACHINES)]
