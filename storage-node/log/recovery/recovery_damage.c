@@ -66,8 +66,9 @@ int64_t recovery_file_end(struct recovery *recovery, int64_t base_offset, const 
  * mark, so the last known start offset takes its place. Returns OFFSET_NONE if nothing shows a loss. */
 static int64_t recovery_infer_start_mark(struct recovery *recovery)
 {
-    /* A log that an earlier release wrote has no marks at all, and its checkpoint may lag behind its retention. */
-    const bool marked = recovery->marks.size > 0;
+    /* A log that an earlier release wrote has no marks at all, and its checkpoint may lag behind its retention.
+     * Compaction removes the marks of segments, however, so their absence from a compacted log shows nothing. */
+    const bool marked = recovery->marks.size > 0 || recovery->log->config.compact;
     const int64_t first = recovery->segments.count > 0 ? recovery->segments.offsets[0] : 0;
     int64_t start = recovery->options->log_start_offset;
     size_t deleted = recovery->hidden.count;

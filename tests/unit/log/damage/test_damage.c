@@ -201,6 +201,19 @@ static void a_first_segment_is_missed_without_its_start_mark(void **state)
     }
 }
 
+static void a_first_segment_of_a_compacted_log_is_missed_without_any_mark(void **state)
+{
+    struct world *world = *state;
+
+    fill_and_stop(world, STOP_CLEAN);
+    world_remove_marks(world);
+    remove_part(world, 0, SEGMENT_LOG);
+    world->config.compact = true;
+    start_as_leader(world, STOP_KILL);
+    assert_int_equal(partition_log_start_offset(world->log), 0);
+    assert_true(partition_log_damage(world->log, NULL));
+}
+
 static void a_first_segment_is_missed_without_its_mark_and_a_checkpoint(void **state)
 {
     struct world *world = *state;
@@ -812,6 +825,7 @@ int main(void)
         TEST(a_roll_does_not_hide_the_loss_of_the_active_segment),
         TEST(a_first_segment_is_missed_before_the_first_checkpoint),
         TEST(a_first_segment_is_missed_without_its_start_mark),
+        TEST(a_first_segment_of_a_compacted_log_is_missed_without_any_mark),
         TEST(a_first_segment_is_missed_without_its_mark_and_a_checkpoint),
         TEST(a_pending_deletion_explains_only_its_own_segment),
         TEST(a_log_that_restarted_after_the_checkpoint_misses_nothing),
