@@ -12,7 +12,7 @@ void agreed_time_report(struct agreed_time *time, struct env *env, int64_t earli
 {
     if (earliest_ms < 0 || latest_ms < 0) {
         time->source = AGREED_OWN_CLOCK;
-    } else if (latest_ms > 0) {
+    } else if (latest_ms > 0 && (earliest_ms > 0 || time->source != AGREED_REPORTED)) {
         /* The limit keeps later sums from overflowing. */
         time->earliest_offset_ms = int64_min(earliest_ms, INT64_MAX / 2) - monotonic_ms(env);
         time->latest_offset_ms = int64_min(latest_ms, INT64_MAX / 2) - monotonic_ms(env);

@@ -21,7 +21,8 @@ struct agreed_time {
 };
 
 /* Takes the range of a heartbeat response, in milliseconds since 1970. A negative bound means that the controller
- * compares no clocks, so that this machine's clock counts alone. A `latest_ms` of 0 changes nothing. */
+ * compares no clocks, so that this machine's clock counts alone. A `latest_ms` of 0 changes nothing, and an
+ * `earliest_ms` of 0 replaces no earlier report. */
 void agreed_time_report(struct agreed_time *time, struct env *env, int64_t earliest_ms, int64_t latest_ms);
 
 /* Milliseconds since 1970 that have certainly passed; 0 before the first report. On a loop without `agreed_time`, this

@@ -69,7 +69,7 @@ struct time_range cluster_clocks_compare(struct cluster_clocks *clocks, const st
     readings_insert(clocks, (struct clock_reading){report->node_id, node_ms - report->monotonic_ms});
     /* A single node may well be on the controller's machine. Only a cluster that can write with one node trusts it. */
     if (alone && (image_broker_count(image) >= VOTING_NODES_MIN || has_other_unfenced_node(image, report->node_id))) {
-        return (struct time_range){0};
+        return (struct time_range){.latest_ms = int64_max(node_ms, report->controller_ms)};
     }
     const bool votes = reading_count(clocks) >= VOTING_NODES_MIN;
 

@@ -20,8 +20,8 @@ struct clock_report {
     int64_t monotonic_ms; /* of the controller */
 };
 
-/* Both are 0 while the range would rest on one node alone, although another one is about to report or the cluster has
- * at least three. The node then continues from its previous range. */
+/* `earliest_ms` is 0 while the range would rest on one node alone, although another one is about to report or the
+ * cluster has at least three. The node then continues from its previous range, or without one expires nothing. */
 struct time_range {
     int64_t earliest_ms;
     int64_t latest_ms;

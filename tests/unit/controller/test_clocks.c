@@ -48,7 +48,7 @@ static void a_machine_with_the_controller_and_a_node_decides_nothing(void **stat
     for (int32_t nodes = 2; nodes <= 6; nodes++) {
         for (int64_t wrong_ms = TRUE_MS - MONTH_MS; wrong_ms <= TRUE_MS + MONTH_MS; wrong_ms += 2 * MONTH_MS) {
             begin(&fixture, nodes);
-            assert_int_equal(hear(&fixture, 1, wrong_ms, wrong_ms).latest_ms, 0);
+            assert_int_equal(hear(&fixture, 1, wrong_ms, wrong_ms).earliest_ms, 0);
             for (int32_t node = 2; node <= nodes; node++) {
                 const struct time_range range = hear(&fixture, node, TRUE_MS, wrong_ms);
 
@@ -94,7 +94,8 @@ static void the_last_of_three_nodes_gets_no_range(void **state)
     maker_add_broker(&fixture.maker, 2, "host", true);
     maker_add_broker(&fixture.maker, 3, "host", true);
     maker_apply(&fixture.maker);
-    assert_int_equal(hear(&fixture, 1, TRUE_MS + MONTH_MS, TRUE_MS + MONTH_MS).latest_ms, 0);
+    assert_int_equal(hear(&fixture, 1, TRUE_MS + MONTH_MS, TRUE_MS + MONTH_MS).earliest_ms, 0);
+    assert_int_equal(hear(&fixture, 1, TRUE_MS - MONTH_MS, TRUE_MS).latest_ms, TRUE_MS);
     end(&fixture);
 }
 
