@@ -87,15 +87,19 @@ enum status identity_store(struct disk *disk, const char *directory, const struc
     struct log_directory_meta found;
     char path[DISK_PATH_MAX];
     char text[TEXT_SIZE];
-    enum status status = log_directory_meta_read(disk, directory, &found);
+    const bool changes = log_directory_meta_read(disk, directory, &found) != STATUS_OK || differences(&found, meta) > 0;
+    const enum status status = changes ? log_directory_meta_write(disk, directory, meta) : STATUS_OK;
 
-    if (status != STATUS_OK || differences(&found, meta) > 0) {
-        status = log_directory_meta_write(disk, directory, meta);
+    if (status != STATUS_OK) {
+        return status;
     }
-    if (status == STATUS_OK && (!read_copy(disk, directory, meta->node_id, &found) || differences(&found, meta) > 0) &&
-        path_join(directory, COPY_NAME, path) == STATUS_OK &&
-        disk_replace_file(disk, path, encode(meta, text)) != STATUS_OK) {
-        (void)!path_remove(disk, path); /* it may name an earlier identity */
+    const bool readable = read_copy(disk, directory, meta->node_id, &found);
+
+    /* A copy that cannot be replaced is removed if it may name an earlier identity. One that a sick disk has merely
+     * failed to read stays. */
+    if ((!readable || differences(&found, meta) > 0) && path_join(directory, COPY_NAME, path) == STATUS_OK &&
+        disk_replace_file(disk, path, encode(meta, text)) != STATUS_OK && (changes || readable)) {
+        (void)!path_remove(disk, path);
     }
     return status;
 }

@@ -2,6 +2,8 @@
 #include "tests/unit/log_dirs/fixture.h"
 
 #include "storage-node/cluster/incarnation.h"
+#include "storage-node/log_dirs/identity_copy.h"
+#include "tests/support/fault_disk.h"
 
 #include <limits.h>
 
@@ -154,10 +156,30 @@ static void the_epoch_survives_a_power_cut_and_is_never_read_in_part(void **stat
     assert_int_equal(incarnation.directory_epochs[1], EPOCH);
 }
 
+/* A directory in the place of the temporary file lets every replacement of the copy fail. */
+static void a_failed_read_does_not_cost_the_copy(void **state)
+{
+    struct fixture *fixture = *state;
+    struct log_directory_meta meta;
+    struct fault_disk faulty = {.failed = true};
+    struct uuid id;
+
+    format(fixture);
+    make_partition(fixture, "/a/.millrace_identity.tmp");
+    assert_int_equal(log_directory_meta_read(&fixture->disk.disk, "/a", &meta), STATUS_OK);
+    for (uint64_t call = 1; faulty.failed; call++) {
+        fault_disk_init(&faulty, &fixture->disk.disk);
+        faulty.fail_at = call;
+        assert_int_equal(identity_store(&faulty.disk, "/a", &meta), STATUS_OK);
+        assert_true(identity_recall_id(&fixture->disk.disk, "/a", meta.node_id, &id));
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(meta_properties_repairs_itself, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_failed_read_does_not_cost_the_copy, setup, teardown),
         cmocka_unit_test_setup_teardown(an_emptied_directory_is_a_new_one, setup, teardown),
         cmocka_unit_test_setup_teardown(without_a_copy_the_message_names_the_repair, setup, teardown),
         cmocka_unit_test_setup_teardown(no_checkpointed_offset_rises, setup, teardown),
