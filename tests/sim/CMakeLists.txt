@@ -80,6 +80,7 @@ else()
     sim_seeds(search tier 815114147..815114147) # a restore forgets that a topic with backups was tiered
     sim_seeds(search queues 815120420..815120420) # a node with a slow clock dates records before its first range
     sim_seeds(search queues 815120902..815120902) # a compacted log loses its first segment and its start mark
+    sim_seeds(search queues 815121260..815121260) # a log is reopened after a failed write of new epochs
     sim_seeds(search queues 1..40)
     sim_seeds(search queues 947000041..947000041) # distant nodes, and one consumer with order per key
     sim_seeds(search fleet 1..30)

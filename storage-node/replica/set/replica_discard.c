@@ -33,7 +33,8 @@ static int64_t possibly_committed_end(const struct partition *partition)
     if (partition->role.unclean_epoch > 0 && !partition->role.mirror.active) {
         partition_log_epoch_end(partition->log, partition->role.unclean_epoch - 1, &epoch, &end);
     }
-    return int64_max(end, partition->high_watermark);
+    /* A log that waits to be reopened after a failed write may still know the epochs of records that it has dropped. */
+    return int64_max(int64_min(end, partition_log_end_offset(partition->log)), partition->high_watermark);
 }
 
 enum discard_action replica_discard_action(const struct partition *partition, const struct replica_cut *cut)
