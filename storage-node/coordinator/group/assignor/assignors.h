@@ -1,6 +1,6 @@
 /* The server-side assignors, which compute a consumer group's target assignment. consumer/target_assignment.c prepares
- * their input and applies their result. The results match Kafka 4.3's partition for partition, so moving a group
- * between Kafka and Millrace moves no partition.
+ * their input and applies their result. The results match those of Kafka 4.3 on Java 25 partition for partition, so
+ * moving a group between Kafka and Millrace moves no partition.
  *
  *   uniform  balances the number of partitions per member, and moves as few as possible
  *   range    gives each member a contiguous range of each topic, so that topics with equal partition counts are
