@@ -104,7 +104,9 @@ static void a_node_below_the_floor_is_refused(void **state)
 
     assert_int_equal(register_as(fixture, "millrace", "0.7.0"), ERROR_UNSUPPORTED_VERSION);
     assert_int_equal(register_as(fixture, "millrace", "0.1.0"), ERROR_UNSUPPORTED_VERSION);
-    assert_int_equal(register_as(fixture, "millrace", "0.8.0"), ERROR_INCONSISTENT_CLUSTER_ID);
+    /* A new cluster has levels that the previous release lacks. */
+    assert_int_equal(register_as(fixture, "millrace", "0.8.0"), ERROR_UNSUPPORTED_VERSION);
+    assert_int_equal(register_as(fixture, "millrace", "0.9.0"), ERROR_INCONSISTENT_CLUSTER_ID);
     assert_int_equal(register_as(fixture, "millrace", "0.10.0"), ERROR_INCONSISTENT_CLUSTER_ID);
     assert_int_equal(register_as(fixture, "another", "0.1.0"), ERROR_INCONSISTENT_CLUSTER_ID);
     assert_int_equal(image_offset(image_of(fixture)), offset);
