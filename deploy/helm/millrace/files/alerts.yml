@@ -390,8 +390,8 @@ groups:
           severity: critical
           problem: server_too_old
         annotations:
-          summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: A server is refused, because its release is older than the previous one.'
-          description: 'upgrade release by release, or stop all servers and start them on this release'
+          summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: A server is refused, because its release is older than the previous one, or than the feature levels.'
+          description: 'run this release on it; upgrade an old cluster release by release, or stop it and start it on this one'
           runbook: 'upgrades.md#from-an-older-release'
       - alert: MillraceMetadataLost
         expr: '(max without (name, severity) (millrace_problem{name="metadata_lost", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
