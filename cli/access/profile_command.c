@@ -31,7 +31,7 @@ static void append_addresses(struct buffer *out, const char *key, const struct a
 }
 
 /* Whether the property is saved. Servers have their own keys, and --user replaces the credentials. */
-static bool is_saved(const struct cli *cli, const struct property_option *property)
+static bool is_saved(const struct cli *cli, const struct config_setting *property)
 {
     const char *name = property->name;
     const bool credential = strcmp(name, "sasl.jaas.config") == 0 || strcmp(name, "sasl.username") == 0 ||
@@ -41,20 +41,21 @@ static bool is_saved(const struct cli *cli, const struct property_option *proper
            strcmp(name, "metadata.broker.list") != 0 && !(credential && arguments_has(&cli->arguments, "user"));
 }
 
-/* Paths become absolute, since the profile is used from any directory. Links stay: they may be how files rotate. */
+/* Paths become absolute, since the profile is used from any directory. Links stay: they may be how files rotate.
+ * Placeholders stay too, so that the profile does not get the secrets that they keep out of files. */
 static bool append_properties(struct cli *cli, struct buffer *out)
 {
     char here[PATH_MAX];
 
     for (size_t i = 0; i < cli->given.count; i++) {
-        const struct property_option *property = &cli->given.items[i];
+        const struct config_setting *property = &cli->given.items[i];
         const char *last = strrchr(property->name, '.');
-        const char *value = property->value;
+        const char *value = config_setting_shown(property);
 
         if (!is_saved(cli, property)) {
             continue;
         }
-        if (last != NULL && strcmp(last, ".location") == 0 && value[0] != '\0') {
+        if (last != NULL && strcmp(last, ".location") == 0 && value[0] != '\0' && property->written == NULL) {
             if (access(value, R_OK) != 0 || getcwd(here, sizeof(here)) == NULL) {
                 cli_error("%s: cannot read %s: %s", property->name, value, strerror(errno));
                 return false;
@@ -70,7 +71,7 @@ static bool append_properties(struct cli *cli, struct buffer *out)
     return true;
 }
 
-static bool append_user(const struct cli *cli, const char *user, struct buffer *out)
+static bool append_user(struct cli *cli, const char *user, struct buffer *out)
 {
     enum security_protocol protocol;
     char password[PASSWORD_MAX];
@@ -89,8 +90,8 @@ static bool append_user(const struct cli *cli, const char *user, struct buffer *
     const bool read = password_read(cli, user, password);
 
     if (read) {
-        profile_append_property(out, "sasl.username", user);
-        profile_append_property(out, "sasl.password", password);
+        profile_append_property(out, "sasl.username", placeholders_escape(user, &cli->given.arena));
+        profile_append_property(out, "sasl.password", placeholders_escape(password, &cli->given.arena));
     }
     explicit_bzero(password, sizeof(password));
     return read;

@@ -64,12 +64,12 @@ static const char *const aliases[][2] = {
     {"max.in.flight", "max.in.flight.requests.per.connection"},
 };
 
-/* Of Kafka's clients, without effect on these commands, or read elsewhere (the first eight). A '*' at the end stands
+/* Of Kafka's clients, without effect on these commands, or read elsewhere (the first nine). A '*' at the end stands
  * for any rest. */
 static const char *const idle[] = {
     "bootstrap.servers", "metadata.broker.list", "client.id", "ssl.*", "sasl.*", "schema.registry.*", "basic.auth.*",
-    "bearer.auth.token", "allow.auto.create.topics", "auto.commit.interval.ms",
-    "auto.include.jmx.reporter", "auto.offset.reset", "client.dns.lookup", "client.rack", "config.providers",
+    "bearer.auth.token", "config.providers*", "allow.auto.create.topics", "auto.commit.interval.ms",
+    "auto.include.jmx.reporter", "auto.offset.reset", "client.dns.lookup", "client.rack",
     "connections.max.idle.ms", "default.api.timeout.ms", "enable.auto.commit", "enable.metrics.push",
     "exclude.internal.topics", "group.*", "heartbeat.interval.ms", "interceptor.classes", "key.deserializer",
     "key.serializer", "max.block.ms", "max.poll.*", "metadata.*", "metric.reporters", "metrics.*",
@@ -77,7 +77,7 @@ static const char *const idle[] = {
     "retry.backoff.max.ms", "security.providers", "send.buffer.bytes", "session.timeout.ms", "socket.*",
     "transaction.timeout.ms", "value.deserializer", "value.serializer",
 };
-#define IDLE_READ_ELSEWHERE 8
+#define IDLE_READ_ELSEWHERE 9
 
 static void number_store(struct client_properties *properties, const struct number_property *property, int64_t value)
 {
@@ -281,7 +281,7 @@ void client_properties_warn_of_typos(const struct property_options *given)
     };
 
     for (size_t i = 0; i < given->count; i++) {
-        const struct property_option *item = &given->items[i];
+        const struct config_setting *item = &given->items[i];
         const char *nearest = nearest_word(item->name, names);
 
         if (nearest != NULL && strcmp(nearest, item->name) != 0) {
@@ -300,7 +300,7 @@ static bool only_tunes(const char *name)
     return i < ARRAY_COUNT(numbers) || strcmp(name, "compression.level") == 0 || strcmp(name, "partitioner") == 0;
 }
 
-static bool take_property(struct client_properties *properties, const struct property_option *given,
+static bool take_property(struct client_properties *properties, const struct config_setting *given,
                           struct buffer *unused)
 {
     const char *why = "";
@@ -327,10 +327,11 @@ static bool take_property(struct client_properties *properties, const struct pro
     default:
         /* Other clients have other ranges: librdkafka's defaults include max.in.flight=1000000. */
         if (strcmp(given->place, "-X") != 0 && only_tunes(real_name(given->name))) {
-            cli_note("warning: %s: %s is ignored: \"%s\" is not %s", given->place, given->name, given->value, why);
+            cli_note("warning: %s: %s is ignored: \"%s\" is not %s", given->place, given->name,
+                     config_setting_shown(given), why);
             return true;
         }
-        cli_error("%s: %s: \"%s\" is not %s", given->place, given->name, given->value, why);
+        cli_error("%s: %s: \"%s\" is not %s", given->place, given->name, config_setting_shown(given), why);
         return false;
     }
 }
@@ -343,7 +344,11 @@ bool client_properties_read(const struct cli *cli, struct client_properties *pro
     client_properties_default(properties);
     buffer_init(&unused);
     for (size_t i = 0; i < cli->given.count && ok; i++) {
-        ok = take_property(properties, &cli->given.items[i], &unused);
+        const struct config_setting *property = &cli->given.items[i];
+        /* An overridden property keeps its placeholders. */
+        const bool unfilled = property->written == NULL && placeholders_occur(property->value);
+
+        ok = unfilled || take_property(properties, property, &unused);
     }
     if (ok && unused.size > 0) {
         cli_note("properties ignored by this command: %.*s", (int)unused.size, (const char *)unused.data);

@@ -57,45 +57,36 @@ static struct string unquote(struct string value)
     return value.size > 0 ? value : STRING_NULL;
 }
 
-/* Results as for read_profile. The names borrow `text`. */
-static enum status names_of_profile(const char *path, const char *shown, struct buffer *text,
-                                    struct server_names *names)
+/* The property of a profile that counts, in any letter case; NULL if there is none. */
+static const struct config_setting *profile_property(const struct property_options *profile, const char *key)
 {
-    const enum status status = read_profile(path, shown, text);
-
-    if (status != STATUS_OK) {
-        return status;
-    }
-    const struct string lines = {(const char *)text->data, text->size};
-
-    property_file_check_mode(path, lines);
-    names->nodes = unquote(properties_find(lines, "bootstrap"));
-    names->controllers = unquote(properties_find(lines, "controllers"));
-    if (names->nodes.data == NULL && names->controllers.data == NULL) {
-        cli_error("the profile %s names no servers", shown);
-        cli_hint("add a line like bootstrap=localhost:9092 or controllers=localhost:9093, or remove the profile");
-        return STATUS_INVALID;
-    }
-    return STATUS_OK;
-}
-
-/* Takes the TLS and SASL properties from the profile, unless -X sets them. */
-static void take_credentials(struct cli *cli, struct string lines)
-{
-    static const char *const names[] = {
-        "security.protocol", "ssl.truststore.location", "ssl.ca.location", "ssl.keystore.location",
-        "ssl.certificate.location", "ssl.key.location", "ssl.key.password", "ssl.endpoint.identification.algorithm",
-        "sasl.mechanism", "sasl.username", "sasl.password", "sasl.jaas.config",
-        "sasl.oauthbearer.token", "sasl.oauthbearer.token.endpoint.url",
-    };
-
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        const struct string value = properties_find(lines, names[i]);
-
-        if (value.size > 0) {
-            property_options_add_weak(&cli->given, string_of(names[i]), value, cli->servers_from);
+    for (size_t i = profile->count; i-- > 0;) {
+        if (strcasecmp(profile->items[i].name, key) == 0) {
+            return &profile->items[i];
         }
     }
+    return NULL;
+}
+
+/* Its value without quotes, in `arena`; null if it is missing or empty. */
+static struct string profile_value(const struct property_options *profile, const char *key, struct arena *arena)
+{
+    const struct config_setting *property = profile_property(profile, key);
+
+    return property != NULL ? arena_copy_string(arena, unquote(string_of(property->value))) : STRING_NULL;
+}
+
+static struct server_names profile_names(const struct property_options *profile, struct arena *arena)
+{
+    return (struct server_names){profile_value(profile, "bootstrap", arena),
+                                 profile_value(profile, "controllers", arena)};
+}
+
+static void take_cluster_id(struct cli *cli, const struct property_options *profile)
+{
+    const struct config_setting *id = profile_property(profile, "cluster.id");
+
+    snprintf(cli->cluster_id, sizeof(cli->cluster_id), "%s", id != NULL ? id->value : "");
 }
 
 static bool names_any(const struct server_names *names)
@@ -103,20 +94,61 @@ static bool names_any(const struct server_names *names)
     return names->nodes.data != NULL || names->controllers.data != NULL;
 }
 
-/* Takes the client properties of a named profile, unless -X sets them. */
+/* Takes the client properties of a profile, unless -X sets them. */
 static void take_properties(struct cli *cli, const struct property_options *profile, const char *from)
 {
     /* sasl.username and sasl.password would otherwise win over the user that -X names. */
     const bool other_user = property_options_get(&cli->given, "sasl.jaas.config") != NULL;
 
     for (size_t i = profile->count; i-- > 0;) {
-        const char *key = profile->items[i].name;
+        const struct config_setting *property = &profile->items[i];
+        const char *key = property->name;
 
-        if (!profile_key_names_cluster(key) &&
+        if (!profile_key_names_cluster(key) && property->problem == NULL &&
             !(other_user && (strcmp(key, "sasl.username") == 0 || strcmp(key, "sasl.password") == 0))) {
-            property_options_add_weak(&cli->given, string_of(key), string_of(profile->items[i].value), from);
+            property_options_inherit(&cli->given, property, from);
         }
     }
+}
+
+/* Takes the servers and the TLS and SASL properties of the local cluster's profile or the unnamed one, whose keys may
+ * have any letter case. Results as for read_profile. */
+static enum status take_unnamed_profile(struct cli *cli, const char *path, struct server_names *names)
+{
+    static const char *const keys[] = {
+        "security.protocol", "ssl.truststore.location", "ssl.ca.location", "ssl.keystore.location",
+        "ssl.certificate.location", "ssl.key.location", "ssl.key.password", "ssl.endpoint.identification.algorithm",
+        "sasl.mechanism", "sasl.username", "sasl.password", "sasl.jaas.config",
+        "sasl.oauthbearer.token", "sasl.oauthbearer.token.endpoint.url",
+    };
+    struct property_options profile;
+    struct buffer text = {0};
+    enum status status = read_profile(path, cli->servers_from, &text);
+
+    property_options_init(&profile);
+    if (status == STATUS_OK && (!property_options_add_contents(&profile, "profile ", path, buffer_bytes(&text)) ||
+                                !property_options_resolve(&profile, &cli->given))) {
+        status = STATUS_INVALID;
+    }
+    *names = profile_names(&profile, &cli->given.arena);
+    if (status == STATUS_OK && !names_any(names)) {
+        cli_error("the profile %s names no servers", cli->servers_from);
+        cli_hint("add a line like bootstrap=localhost:9092 or controllers=localhost:9093, or remove the profile");
+        status = STATUS_INVALID;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(keys) && status == STATUS_OK; i++) {
+        const struct config_setting *found = profile_property(&profile, keys[i]);
+
+        if (found != NULL && found->value[0] != '\0' && found->problem == NULL) {
+            const struct config_setting property = {keys[i], found->value, .written = found->written};
+
+            property_options_inherit(&cli->given, &property, cli->servers_from);
+        }
+    }
+    take_cluster_id(cli, &profile);
+    property_options_deinit(&profile);
+    buffer_deinit(&text);
+    return status;
 }
 
 /* Also takes the profile's servers, unless `names` has some. INVALID after an error line. */
@@ -125,14 +157,12 @@ static enum status take_named_profile(struct cli *cli, const char *name, struct 
     struct arena *arena = &cli->given.arena;
     const char *from = arena_format(arena, FROM_PROFILE "%s", name).data;
     struct property_options profile;
-    bool ok = profile_read(name, &profile);
+    bool ok = profile_read(name, &profile) && property_options_resolve(&profile, &cli->given);
 
     if (ok && !names_any(names)) {
-        names->nodes = arena_copy_string(arena, unquote(string_of(property_options_get(&profile, "bootstrap"))));
-        names->controllers =
-            arena_copy_string(arena, unquote(string_of(property_options_get(&profile, "controllers"))));
+        *names = profile_names(&profile, arena);
         cli->servers_from = from;
-        const struct string known = unquote(string_of(property_options_get(&profile, PROFILE_KNOWN_CONTROLLERS)));
+        const struct string known = profile_value(&profile, PROFILE_KNOWN_CONTROLLERS, arena);
 
         if (known.data == NULL || address_list_parse(known, PORT_CONTROLLER, &cli->known_controllers) != STATUS_OK) {
             cli->known_controllers.count = 0;
@@ -144,17 +174,15 @@ static enum status take_named_profile(struct cli *cli, const char *name, struct 
         ok = false;
     }
     if (ok) {
-        const char *id = property_options_get(&profile, "cluster.id");
-
         take_properties(cli, &profile, from);
         cli->has_profile = true;
-        snprintf(cli->cluster_id, sizeof(cli->cluster_id), "%s", id != NULL ? id : "");
+        take_cluster_id(cli, &profile);
     }
     property_options_deinit(&profile);
     return ok ? STATUS_OK : STATUS_INVALID;
 }
 
-static enum status find_profile(struct cli *cli, struct buffer *text, struct server_names *names)
+static enum status find_profile(struct cli *cli, struct server_names *names)
 {
     const char *home = getenv("HOME");
     const char *named = getenv("MILLRACE_PROFILE");
@@ -166,7 +194,7 @@ static enum status find_profile(struct cli *cli, struct buffer *text, struct ser
         return take_named_profile(cli, named, names);
     }
     cli->servers_from = CLI_LOCAL_PROFILE;
-    status = names_of_profile(CLI_LOCAL_PROFILE, cli->servers_from, text, names);
+    status = take_unnamed_profile(cli, CLI_LOCAL_PROFILE, names);
     if (status == STATUS_NOT_FOUND && !profile_selected(selected)) {
         return STATUS_INVALID;
     }
@@ -176,28 +204,38 @@ static enum status find_profile(struct cli *cli, struct buffer *text, struct ser
     if (status == STATUS_NOT_FOUND && home != NULL) {
         cli->servers_from = FROM_HOME;
         snprintf(path, sizeof(path), "%s/.config/millrace/profile", home);
-        status = names_of_profile(path, cli->servers_from, text, names);
-    }
-    if (status == STATUS_OK) {
-        const struct string lines = {(const char *)text->data, text->size};
-        const struct string id = properties_find(lines, "cluster.id");
-
-        take_credentials(cli, lines);
-        snprintf(cli->cluster_id, sizeof(cli->cluster_id), "%.*s", STRING_ARGS(id));
+        status = take_unnamed_profile(cli, path, names);
     }
     return status;
 }
 
-/* The names borrow `text`. */
-static struct server_names default_names(struct buffer *text)
+/* Adds the properties of a file that the command only consults, and for which it reports nothing. */
+static void peek_properties(struct property_options *properties, const struct buffer *text)
 {
-    if (property_file_read(CLI_CONTAINER_SERVERS, text) != 0 || text->size == 0) {
-        return (struct server_names){STRING("localhost"), STRING("localhost")};
-    }
-    const struct string lines = {(const char *)text->data, text->size};
+    const struct placeholder_sources sources = property_sources();
+    struct config_problem problem;
 
-    return (struct server_names){unquote(properties_find(lines, "bootstrap")),
-                                 unquote(properties_find(lines, "controllers"))};
+    property_options_init(properties);
+    if (property_options_add_text(properties, "", buffer_bytes(text), &problem) == STATUS_OK) {
+        property_options_fill(properties, &sources);
+    }
+}
+
+/* The names live in `arena`. */
+static struct server_names default_names(struct arena *arena)
+{
+    struct server_names names = {STRING("localhost"), STRING("localhost")};
+    struct buffer text = {0};
+
+    if (property_file_read(CLI_CONTAINER_SERVERS, &text) == 0 && text.size > 0) {
+        struct property_options published;
+
+        peek_properties(&published, &text);
+        names = profile_names(&published, arena);
+        property_options_deinit(&published);
+    }
+    buffer_deinit(&text);
+    return names;
 }
 
 static bool take_list(struct string text, uint16_t port, const char *from, struct address_list *list)
@@ -258,14 +296,19 @@ static bool take_default_profile_if_listed(struct cli *cli, struct server_names 
     bool applies = may_inherit_security(cli) && profile_peek_default(name, &text) && text.size > 0;
 
     if (applies) {
-        const struct string lines = {(const char *)text.data, text.size};
-        const struct string protocol = properties_find(lines, "security.protocol");
-        const struct string used = unquote(properties_find(lines, "controllers"));
-        const struct string controllers = used.data != NULL ? used : properties_find(lines, PROFILE_KNOWN_CONTROLLERS);
+        struct property_options profile;
+
+        peek_properties(&profile, &text);
+        const struct string protocol = profile_value(&profile, "security.protocol", &profile.arena);
+        const struct server_names listed = profile_names(&profile, &profile.arena);
+        const struct string controllers = listed.controllers.data != NULL
+                                              ? listed.controllers
+                                              : profile_value(&profile, PROFILE_KNOWN_CONTROLLERS, &profile.arena);
 
         applies = protocol.size > 0 && strncasecmp(protocol.data, "PLAINTEXT", protocol.size) != 0 &&
-                  lists_all(unquote(properties_find(lines, "bootstrap")), PORT_NODE, &cli->nodes) &&
+                  lists_all(listed.nodes, PORT_NODE, &cli->nodes) &&
                   lists_all(controllers, PORT_CONTROLLER, &cli->controllers);
+        property_options_deinit(&profile);
     }
     buffer_deinit(&text);
     if (!applies) {
@@ -284,10 +327,8 @@ bool cli_find_servers(struct cli *cli)
                                  string_of(arguments_global(&cli->arguments, "controllers"))};
     const char *property = property_options_get(&cli->given, "bootstrap.servers");
     const char *named = arguments_global(&cli->arguments, "profile");
-    struct buffer profile;
     enum status status = STATUS_OK;
 
-    buffer_init(&profile);
     cli->servers_from = FROM_OPTIONS;
     if (!names_any(&names)) {
         names.nodes =
@@ -303,19 +344,16 @@ bool cli_find_servers(struct cli *cli)
     const bool only_addresses = named == NULL && names_any(&names);
 
     if (named == NULL && !names_any(&names)) {
-        status = find_profile(cli, &profile, &names);
+        status = find_profile(cli, &names);
     }
     if (status == STATUS_NOT_FOUND) {
-        names = default_names(&profile);
+        names = default_names(&cli->given.arena);
         cli->servers_from = CLI_DEFAULT_SERVERS;
         status = STATUS_OK;
     }
-    const bool ok = status == STATUS_OK && take_list(names.nodes, PORT_NODE, cli->servers_from, &cli->nodes) &&
-                    take_list(names.controllers, PORT_CONTROLLER, cli->servers_from, &cli->controllers) &&
-                    (!only_addresses || take_default_profile_if_listed(cli, &names));
-
-    buffer_deinit(&profile);
-    return ok;
+    return status == STATUS_OK && take_list(names.nodes, PORT_NODE, cli->servers_from, &cli->nodes) &&
+           take_list(names.controllers, PORT_CONTROLLER, cli->servers_from, &cli->controllers) &&
+           (!only_addresses || take_default_profile_if_listed(cli, &names));
 }
 
 void profile_note_if_overridden(const struct cli *cli)

@@ -1,8 +1,13 @@
 /* millrace server: collects the settings, divides them between the roles and runs the programs. */
 #include "cli/client/profiles.h"
+#include "cli/server/server_check.h"
 #include "cli/server/server_commands.h"
+#include "cli/server/server_jaas.h"
 #include "cli/server/server_processes.h"
 #include "cli/server/server_volume.h"
+#include "common/config/properties.h"
+#include "common/env/env.h"
+#include "common/runtime/runtime.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -13,54 +18,83 @@
 #define CONTAINER_READY \
     "millrace: the node serves clients (in Kafka's words: Transitioning from RECOVERY to RUNNING), Kafka Server started"
 
-static bool add_file(struct server_settings *settings, const char *path)
+static void add_file(struct server_settings *settings, const struct server_environment *environment, const char *path)
 {
-    struct property_options file;
+    const struct string text = server_settings_read_file(settings, environment, "--config", path);
+    struct config_problem problem;
+    struct properties file;
 
-    property_options_init(&file);
-    const bool ok = property_options_add_file(&file, "", path);
-
-    for (size_t i = 0; i < file.count; i++) {
-        server_settings_set(settings, string_of(file.items[i].name), string_of(file.items[i].value));
+    if (text.data == NULL) {
+        return;
     }
-    property_options_deinit(&file);
-    return ok;
+    if (properties_parse(bytes_of_string(text), settings->arena, &file, &problem) != STATUS_OK) {
+        server_settings_fail(settings, "%s: %s", path, problem.text);
+        return;
+    }
+    const char *warning = properties_warning(&file, path, settings->arena);
+    bool has_password = false;
+
+    if (warning != NULL) {
+        server_settings_note(settings, string_of(warning));
+    }
+    for (const struct property *property = file.items; property < file.items + file.count; property++) {
+        server_settings_give(settings, property_setting(property, path, settings->arena));
+        has_password = has_password || property_file_check_mode(path, property->key.data, property->value.data);
+    }
 }
 
-static bool add_environment(struct server_settings *settings, const struct server_environment *environment)
+static void add_environment(struct server_settings *settings, const struct server_environment *environment)
 {
-    struct config_problem problem;
     struct buffer unknown;
 
     buffer_init(&unknown);
-    const bool ok = server_settings_add_environment(settings, environment, &unknown, &problem) == STATUS_OK;
-
+    server_settings_add_environment(settings, environment, &unknown);
+    server_jaas_add(settings, environment);
     if (unknown.size > 0) {
         cli_line("millrace: ignored variables that match no setting: ",
                  (struct string){(const char *)unknown.data, unknown.size});
     }
-    if (!ok) {
-        cli_error("%s", problem.text);
-    }
     buffer_deinit(&unknown);
-    return ok;
 }
 
-static bool add_flags(struct server_settings *settings, const struct arguments *arguments)
+static void add_flags(struct server_settings *settings, const struct arguments *arguments)
 {
     size_t at = 0;
 
     for (const char *flag = arguments_next(arguments, "set", &at); flag != NULL;
          flag = arguments_next(arguments, "set", &at)) {
-        const char *equals = strchr(flag, '=');
+        const struct string key = {flag, strcspn(flag, "=")};
 
-        if (equals == NULL) {
-            cli_error("--set: \"%s\" is not KEY=VALUE", flag);
-            return false;
+        if (flag[key.size] == '\0') {
+            server_settings_fail(settings, "--set: \"%s\" is not KEY=VALUE", flag);
+            continue;
         }
-        server_settings_set(settings, (struct string){flag, (size_t)(equals - flag)}, string_of(equals + 1));
+        server_settings_give(settings, (struct config_setting){arena_copy_string(settings->arena, key).data,
+                                                               flag + key.size + 1, "--set",
+                                                               .source = CONFIG_SOURCE_FLAG});
     }
-    return true;
+}
+
+/* server_roles_check with this machine's files and facts. The runtime's threads end before any program is started. */
+static bool check_on_machine(struct server_settings *settings, struct server_roles *roles, struct buffer *listing)
+{
+    struct runtime_workers *workers = runtime_workers_create(NULL);
+    struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
+    char host_name[RUNTIME_HOST_MAX];
+    bool valid = false;
+
+    if (loop == NULL) {
+        server_settings_fail(settings, "cannot create an event loop: too many open files");
+    } else {
+        const struct config_inputs machine = {.disk = runtime_loop_env(loop)->disk,
+                                              .open_keys = true,
+                                              .machine = {runtime_host_name(host_name), runtime_memory_limit()}};
+
+        valid = server_roles_check(settings, roles, machine, listing);
+        runtime_loop_destroy(loop);
+    }
+    runtime_workers_destroy(workers);
+    return valid;
 }
 
 /* A broker that has run with ZooKeeper has no metadata log, and version 0 of meta.properties. */
@@ -89,13 +123,13 @@ static bool is_kafkas_directory(const char *directory, struct arena *arena)
     return true;
 }
 
-static void print_notes(const char *notes)
+static void print_lines(const char *lines)
 {
-    while (notes != NULL && notes[0] != '\0') {
-        const size_t size = strcspn(notes, "\n");
+    while (lines != NULL && lines[0] != '\0') {
+        const size_t size = strcspn(lines, "\n");
 
-        cli_line("millrace: ", (struct string){notes, size});
-        notes += size + 1;
+        cli_line("millrace: ", (struct string){lines, size});
+        lines += size + (lines[size] != '\0');
     }
 }
 
@@ -163,34 +197,42 @@ static void publish_addresses(const char *addresses)
     }
 }
 
-static int run(const struct cli *cli, struct arena *arena)
+static int run(const struct cli *cli, struct arena *arena, struct buffer *listing)
 {
     const bool container = arguments_has(&cli->arguments, "container");
+    const bool only_check = arguments_has(&cli->arguments, "check-config");
     const char *path = arguments_value(&cli->arguments, "config");
     const struct server_environment environment = {environ, property_file_read};
+    const struct placeholder_sources sources = property_sources();
     struct server_settings settings = {.arena = arena};
-    struct config_problem problem;
     struct server_roles roles;
 
+    if (!actions_fit(&cli->arguments)) {
+        return EXIT_USAGE;
+    }
     if (path == NULL && container && access(CONTAINER_CONFIG, F_OK) == 0) {
         path = CONTAINER_CONFIG;
     }
-    if (!actions_fit(&cli->arguments) || (path != NULL && !add_file(&settings, path)) ||
-        !add_environment(&settings, &environment) || !add_flags(&settings, &cli->arguments)) {
-        return EXIT_USAGE;
+    if (path != NULL) {
+        add_file(&settings, &environment, path);
     }
+    add_environment(&settings, &environment);
+    add_flags(&settings, &cli->arguments);
+    placeholders_fill(settings.items, settings.count, &sources, arena);
     if (container) {
         server_volume_choose(&settings, &environment);
     }
-    const enum status status = server_roles_divide(&settings, container, &roles, &problem);
-
-    print_notes(settings.notes);
-    if (status != STATUS_OK) {
-        cli_error("%s", problem.text);
-        return EXIT_USAGE;
-    }
+    server_roles_divide(&settings, container, &roles);
     if (path != NULL && !container) {
         place_links(&roles.settings[SERVER_NODE], path);
+    }
+    const bool valid = only_check ? check_on_machine(&settings, &roles, listing)
+                                  : server_roles_check(&settings, &roles, (struct config_inputs){}, NULL);
+
+    print_lines(settings.notes);
+    print_lines(settings.problems);
+    if (!valid) {
+        return EXIT_USAGE;
     }
     if (roles.unused[0] != '\0') {
         cli_line("millrace: ignored settings of a role that does not run here: ", string_of(roles.unused));
@@ -201,7 +243,7 @@ static int run(const struct cli *cli, struct arena *arena)
     if (restore_count(&cli->arguments) > 0) {
         return restore(&roles, &cli->arguments);
     }
-    if (arguments_has(&cli->arguments, "check-config")) {
+    if (only_check) {
         return server_processes_check(&roles);
     }
     if (container) {
@@ -212,11 +254,16 @@ static int run(const struct cli *cli, struct arena *arena)
 
 int server_command(struct cli *cli)
 {
+    struct buffer listing = {};
     struct arena arena;
 
     arena_init(&arena, SIZE_MAX / 2); /* the file, the environment and the command line are each bounded */
-    const int code = run(cli, &arena);
+    const int code = run(cli, &arena, &listing);
 
+    if (code == EXIT_DONE) {
+        (void)fwrite(buffer_bytes(&listing).data, 1, listing.size, stdout);
+    }
+    buffer_deinit(&listing);
     arena_deinit(&arena);
     return code;
 }

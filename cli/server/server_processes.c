@@ -19,11 +19,10 @@
 
 #define EXIT_SIGNALLED 128
 
-static const char *const role_names[SERVER_ROLES] = {"controller", "node"};
-
 /* The arguments that make a program do something other than serve; those after the last are NULL. */
 struct task {
     const char *words[5]; /* NULL after the last one */
+    bool quiet;           /* its standard output is discarded */
 };
 
 struct supervisor {
@@ -72,7 +71,8 @@ NO_RETURN static void become(const char *program, const struct server_settings *
     sigemptyset(&none);
     forget_setting_variables();
     if (file >= 0 && (task.words[0] != NULL || setpgid(0, 0) == 0) && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-        getppid() == parent && sigprocmask(SIG_SETMASK, &none, NULL) == 0) {
+        getppid() == parent && sigprocmask(SIG_SETMASK, &none, NULL) == 0 &&
+        (!task.quiet || freopen("/dev/null", "w", stdout) != NULL)) {
         execl(program, program, "--config", path, task.words[0], task.words[1], task.words[2], task.words[3],
               task.words[4], (char *)NULL);
     }
@@ -86,7 +86,7 @@ static pid_t start(const struct server_roles *roles, enum server_role role, stru
     const pid_t parent = getpid();
     char program[PROGRAM_PATH_MAX];
 
-    if (!program_find(role_names[role], program)) {
+    if (!program_find(server_role_name(role), program)) {
         return 0;
     }
     const pid_t pid = fork();
@@ -120,13 +120,14 @@ int server_processes_restore(const struct server_roles *roles, const char *backu
     const char *yes = confirmed ? "--yes" : NULL;
 
     return run_task(roles, SERVER_CONTROLLER,
-                    backup != NULL ? (struct task){{"--restore", backup, yes}} : (struct task){{"--recover", yes}});
+                    backup != NULL ? (struct task){.words = {"--restore", backup, yes}}
+                                   : (struct task){.words = {"--recover", yes}});
 }
 
 int server_processes_restore_from_store(const struct server_roles *roles, const char *source, const char *nodes,
                                         bool confirmed)
 {
-    struct task task = {{"--restore-from-store"}};
+    struct task task = {.words = {"--restore-from-store"}};
     size_t count = 1;
 
     if (source != NULL) {
@@ -144,12 +145,10 @@ int server_processes_check(const struct server_roles *roles)
 {
     int code = EXIT_DONE;
 
-    for (enum server_role role = 0; role < SERVER_ROLES && code == EXIT_DONE; role++) {
-        if (roles->runs[role]) {
-            printf("# millrace-%s\n", role_names[role]);
-            (void)fflush(stdout);
-            code = run_task(roles, role, (struct task){{"--check-config"}});
-        }
+    for (enum server_role role = 0; role < SERVER_ROLES; role++) {
+        const int own = roles->runs[role] ? run_task(roles, role, (struct task){{"--check-config"}, true}) : EXIT_DONE;
+
+        code = code != EXIT_DONE ? code : own;
     }
     return code;
 }
@@ -172,7 +171,7 @@ static void on_ended(struct supervisor *supervisor, enum server_role role, int s
     const int code = asked ? EXIT_DONE : exit_code(status);
 
     if (WIFSIGNALED(status) && !asked) {
-        cli_error("millrace-%s was killed by signal %d", role_names[role], WTERMSIG(status));
+        cli_error("millrace-%s was killed by signal %d", server_role_name(role), WTERMSIG(status));
     }
     supervisor->code = supervisor->code != EXIT_DONE ? supervisor->code : code;
     supervisor->pids[role] = 0;

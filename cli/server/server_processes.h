@@ -10,7 +10,8 @@
  * that killed it, or 0. */
 int server_processes_run(const struct server_roles *roles, const char *ready_line);
 
-/* Runs each program with --check-config. Returns the exit code of the first that failed, or 0. */
+/* Runs each program with --check-config, for its warnings and its checks of the store and of its address. Their
+ * listings are discarded. Returns the exit code of the first that failed, or 0. */
 int server_processes_check(const struct server_roles *roles);
 
 /* Runs the controller's offline restore from the file `backup`, or from its own directory if that is NULL. It changes

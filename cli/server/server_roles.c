@@ -5,6 +5,7 @@
 #include "cli/server/server_volume.h"
 #include "common/base/assert.h"
 #include "common/config/controller_config.h"
+#include "common/config/members.h"
 #include "common/config/node_config.h"
 
 #include <strings.h>
@@ -15,8 +16,6 @@
 #define PROTOCOL_MAP "listener.security.protocol.map"
 /* The default of the image apache/kafka. Several controllers cannot agree on a random id, and compose files omit it. */
 #define CONTAINER_CLUSTER_ID "5L6g3nShT-eMCtK--X86sw"
-/* config_read puts this before a problem with one of the settings that it is given. */
-#define FLAG_ORIGIN "--set: "
 
 struct division {
     struct server_settings *all;
@@ -24,11 +23,15 @@ struct division {
     struct server_roles *roles;
     bool container;
     bool alone; /* no quorum is configured: this server's controller is the only one */
-    struct config_problem *problem;
-    bool failed;
+    bool failed; /* all values then count as null */
 };
 
-static const struct config_schema *schema_of(enum server_role role)
+const char *server_role_name(enum server_role role)
+{
+    return role == SERVER_NODE ? "node" : "controller";
+}
+
+const struct config_schema *server_role_schema(enum server_role role)
 {
     return role == SERVER_NODE ? node_config_schema() : controller_config_schema();
 }
@@ -54,13 +57,23 @@ static void set_default(const struct division *division, const char *key, const 
 static struct config_value value_of(struct division *division, const char *key)
 {
     const struct config_definition *definition = server_key_find(node_config_schema(), key);
-    const char *text = is_given(division, key) ? server_settings_get(division->all, key) : definition->standard;
-    struct config_value value;
+    const struct config_setting *given = is_given(division, key) ? server_settings_find(division->all, key) : NULL;
+    struct config_value value = {.null = true};
+    struct config_problem problem;
 
-    if (division->failed ||
-        config_value_parse(definition, string_of(text), division->arena, &value, division->problem) != STATUS_OK) {
+    if (division->failed) {
+        return value;
+    }
+    if (given == NULL) {
+        const enum status status =
+            config_value_parse(definition, string_of(definition->standard), division->arena, &value, &problem);
+
+        ASSERT(status == STATUS_OK);
+    } else if (config_setting_parse(given, definition, division->arena, &value, &problem) != STATUS_OK) {
+        config_setting_locate(given, &problem);
+        server_settings_fail(division->all, "%s", problem.text);
         division->failed = true;
-        return (struct config_value){.null = true};
+        value = (struct config_value){.null = true};
     }
     return value;
 }
@@ -89,14 +102,12 @@ static void check_zookeeper(struct division *division)
     const char *ignored = "";
 
     if (is_given(division, "zookeeper.connect") && !is_given(division, "process.roles")) {
-        config_problem_set(division->problem,
-                           "zookeeper.connect: ZooKeeper is not supported: for a single broker, remove this setting; "
-                           "for several, replace it by process.roles and " VOTERS);
+        server_settings_fail(all, "zookeeper.connect: ZooKeeper is not supported: for a single broker, remove this "
+                                  "setting; for several, replace it by process.roles and " VOTERS);
         division->failed = true;
-        return;
     }
     for (size_t i = all->count; i-- > 0;) {
-        const char *key = all->items[i].key;
+        const char *key = all->items[i].name;
 
         if (strncmp(key, "zookeeper.", strlen("zookeeper.")) == 0 &&
             strcmp(key, "zookeeper.metadata.migration.enable") != 0) {
@@ -104,7 +115,7 @@ static void check_zookeeper(struct division *division)
             server_settings_unset(all, key);
         }
     }
-    if (ignored[0] != '\0') {
+    if (ignored[0] != '\0' && !division->failed) {
         server_settings_note(all, arena_format(division->arena, "ignored settings for ZooKeeper: %s", ignored));
     }
 }
@@ -120,8 +131,11 @@ static void choose_roles(struct division *division)
     division->roles->runs[SERVER_CONTROLLER] = config_value_has(&roles, STRING("controller"));
     division->roles->runs[SERVER_NODE] = config_value_has(&roles, STRING("broker"));
     if (roles.item_count == 0 && !division->failed) {
-        config_problem_set(division->problem, "process.roles is required: broker, controller or broker,controller");
+        server_settings_fail(division->all, "process.roles is required: broker, controller or broker,controller");
         division->failed = true;
+    }
+    if (roles.item_count == 0) {
+        division->roles->runs[SERVER_CONTROLLER] = division->roles->runs[SERVER_NODE] = true;
     }
 }
 
@@ -132,11 +146,11 @@ static void complete_identity(struct division *division)
     char id[UUID_TEXT_SIZE + 1];
 
     if (!is_given(division, "node.id") && is_given(division, "broker.id")) {
-        set(division->all, "node.id", server_settings_get(division->all, "broker.id"));
+        set(division->all, "node.id", value_of(division, "broker.id").text.data);
     } else if (division->alone) {
         set_default(division, "node.id", "1");
     }
-    if (is_given(division, "cluster.id") && strcmp(given, server_cluster_id_of(given, id)) != 0) {
+    if (!value_of(division, "cluster.id").null && strcmp(given, server_cluster_id_of(given, id)) != 0) {
         server_settings_note(division->all,
                              arena_format(division->arena, "clients see the cluster id \"%s\" as %s", given, id));
         set(division->all, "cluster.id", id);
@@ -146,7 +160,16 @@ static void complete_identity(struct division *division)
     }
 }
 
-/* Without `listeners`, a node listens on every interface at the ports that it advertises. */
+static const char *address_text(const struct division *division, struct config_address address)
+{
+    const bool v6 = strchr(address.host.data, ':') != NULL;
+
+    return arena_format(division->arena, v6 ? "[%s]:%u" : "%s:%u", address.host.data, address.port).data;
+}
+
+/* Without `listeners`, a node listens on every interface at the ports that it advertises. No other machine can use a
+ * listener that advertises loopback, so that one stays on loopback. In a container, however, the engine forwards the
+ * host's loopback to another interface. */
 static void complete_node_listeners(struct division *division)
 {
     const char *list = "";
@@ -161,8 +184,11 @@ static void complete_node_listeners(struct division *division)
     const struct config_listener *advertised = listeners_of(division, "advertised.listeners", &count);
 
     for (size_t i = 0; i < count; i++) {
+        const bool local = !division->container && members_host_is_loopback(advertised[i].address.host);
+        const struct config_address address = {local ? advertised[i].address.host : STRING(""),
+                                               advertised[i].address.port};
         const struct string item =
-            arena_format(division->arena, "%s://:%u", advertised[i].name.data, advertised[i].address.port);
+            arena_format(division->arena, "%s://%s", advertised[i].name.data, address_text(division, address));
 
         list = with_item(division, list, item.data);
     }
@@ -193,13 +219,6 @@ static struct config_address default_controller_address(struct division *divisio
         address.host = STRING("");
     }
     return address;
-}
-
-static const char *address_text(const struct division *division, struct config_address address)
-{
-    const bool v6 = strchr(address.host.data, ':') != NULL;
-
-    return arena_format(division->arena, v6 ? "[%s]:%u" : "%s:%u", address.host.data, address.port).data;
 }
 
 /* The map of a file for one broker does not know the listener that the launcher adds. If the map secures any listener,
@@ -262,6 +281,9 @@ static void complete_controller_listener(struct division *division)
         found = string_equal(listeners[i].name, name);
         address = found ? listeners[i].address : address;
     }
+    if (division->failed) {
+        return;
+    }
     if (!found && (!any || division->roles->runs[SERVER_NODE])) {
         const struct string item = arena_format(division->arena, "%s://%s", name.data, address_text(division, address));
 
@@ -288,24 +310,24 @@ static void distribute_keys(const struct division *division)
     struct server_roles *roles = division->roles;
 
     for (size_t i = 0; i < division->all->count; i++) {
-        const struct config_pair *item = &division->all->items[i];
-        const bool per_listener = strncmp(item->key, "listener.name.", strlen("listener.name.")) == 0;
+        const struct config_setting *item = &division->all->items[i];
+        const bool per_listener = strncmp(item->name, "listener.name.", strlen("listener.name.")) == 0;
         bool defined = false;
         bool used = false;
 
         for (enum server_role role = 0; role < SERVER_ROLES; role++) {
-            const bool takes = per_listener || server_key_find(schema_of(role), item->key) != NULL;
+            const bool takes = per_listener || server_key_find(server_role_schema(role), item->name) != NULL;
 
             if (takes && roles->runs[role]) {
-                set(&roles->settings[role], item->key, item->value);
+                server_settings_give(&roles->settings[role], *item);
                 used = true;
             }
             defined = defined || takes;
         }
         if (!defined) {
-            set(&roles->settings[roles->runs[SERVER_NODE] ? SERVER_NODE : SERVER_CONTROLLER], item->key, item->value);
+            server_settings_give(&roles->settings[roles->runs[SERVER_NODE] ? SERVER_NODE : SERVER_CONTROLLER], *item);
         } else if (!used) {
-            roles->unused = with_item(division, roles->unused, item->key);
+            roles->unused = with_item(division, roles->unused, item->name);
         }
     }
 }
@@ -382,35 +404,9 @@ static void place_metadata_log(struct division *division, bool both)
     }
 }
 
-/* Applies the program's own rules, so that no process starts unless both can. */
-static void check_role(struct division *division, enum server_role role)
+void server_roles_divide(struct server_settings *all, bool container, struct server_roles *roles)
 {
-    const struct server_settings *settings = &division->roles->settings[role];
-    const char **lines = arena_need(division->arena, settings->count + 1, sizeof(*lines));
-    const struct config_inputs inputs = {.settings = lines, .setting_count = settings->count};
-    struct config_problem problem;
-    struct config *config;
-
-    for (size_t i = 0; i < settings->count; i++) {
-        lines[i] = arena_format(division->arena, "%s=%s", settings->items[i].key, settings->items[i].value).data;
-    }
-    if (config_read(schema_of(role), &inputs, &config, &problem) != STATUS_OK) {
-        const bool has_origin = strncmp(problem.text, FLAG_ORIGIN, strlen(FLAG_ORIGIN)) == 0;
-
-        config_problem_set(division->problem, "%s", problem.text + (has_origin ? strlen(FLAG_ORIGIN) : 0));
-        division->failed = true;
-    } else if (role == SERVER_NODE || !division->roles->runs[SERVER_NODE]) {
-        division->roles->addresses =
-            server_addresses_choose(config, role, division->roles->runs[SERVER_CONTROLLER], division->arena);
-    }
-    config_destroy(config);
-}
-
-enum status server_roles_divide(struct server_settings *all, bool container, struct server_roles *roles,
-                                struct config_problem *problem)
-{
-    struct division division = {
-        .all = all, .arena = all->arena, .roles = roles, .container = container, .problem = problem};
+    struct division division = {.all = all, .arena = all->arena, .roles = roles, .container = container};
 
     *roles = (struct server_roles){.settings = {{.arena = all->arena}, {.arena = all->arena}}, .unused = ""};
     check_zookeeper(&division);
@@ -422,7 +418,7 @@ enum status server_roles_divide(struct server_settings *all, bool container, str
     if (roles->runs[SERVER_CONTROLLER]) {
         complete_controller_listener(&division);
     }
-    if (roles->runs[SERVER_CONTROLLER] && !is_given(&division, VOTERS)) {
+    if (roles->runs[SERVER_CONTROLLER] && !is_given(&division, VOTERS) && !division.failed) {
         server_settings_note(all, STRING("an empty controller can only join a running quorum: the first controllers "
                                          "of a cluster need " VOTERS));
     }
@@ -432,14 +428,8 @@ enum status server_roles_divide(struct server_settings *all, bool container, str
         set_default(&division, "http.port", roles->runs[SERVER_NODE] ? "9644" : "9645");
     }
     distribute_keys(&division);
-    if (both) {
+    if (both && !division.failed) {
         divide_resources(&division);
     }
     place_metadata_log(&division, both);
-    for (enum server_role role = 0; role < SERVER_ROLES && !division.failed; role++) {
-        if (roles->runs[role]) {
-            check_role(&division, role);
-        }
-    }
-    return division.failed ? STATUS_INVALID : STATUS_OK;
 }

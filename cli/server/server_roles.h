@@ -17,10 +17,13 @@ struct server_roles {
     const char *addresses; /* for commands in the same container, see server_addresses.h; may be NULL */
 };
 
-/* Completes `all` with defaults, those of the container image if `container` is set, and divides it. Each role's
- * settings are then valid, except that no file has been opened. STATUS_INVALID with the first `problem` otherwise.
- * Notes are added to `all`. */
-MUST_USE enum status server_roles_divide(struct server_settings *all, bool container, struct server_roles *roles,
-                                         struct config_problem *problem);
+/* "controller" or "node". */
+const char *server_role_name(enum server_role role);
+const struct config_schema *server_role_schema(enum server_role role);
+
+/* Completes `all` with defaults, those of the container image if `container` is set, and divides it. Notes, and the
+ * problems that prevent a division, are added to `all`. After such a problem, each role still gets its keys, so that
+ * server_roles_check can list their problems too. */
+void server_roles_divide(struct server_settings *all, bool container, struct server_roles *roles);
 
 #endif

@@ -1,19 +1,19 @@
 /* See server_settings.h. The variables and their meanings are those of the image apache/kafka. */
 #include "cli/server/server_settings.h"
 
+#include "cli/text/text_file.h"
 #include "common/base/endian.h"
 #include "common/base/hash.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
+#include "common/config/placeholders.h"
 #include "common/config/properties.h"
-#include "common/sasl/jaas.h"
 
-#include <ctype.h>
 #include <fnmatch.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 #define SECRETS_DIRECTORY "/etc/kafka/secrets/"
-#define JAAS_OPTION "-Djava.security.auth.login.config="
-#define JAAS_SECTION "KafkaServer"
 #define LISTENER_PREFIX "listener.name."
 
 /* Patterns of NAME=value for the variables that have one of our prefixes and are no settings. */
@@ -50,19 +50,24 @@ static bool begins_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static struct config_pair *find(const struct server_settings *settings, struct string key)
+static struct config_setting *find(const struct server_settings *settings, struct string key)
 {
     for (size_t i = 0; i < settings->count; i++) {
-        if (string_is(key, settings->items[i].key)) {
+        if (string_is(key, settings->items[i].name)) {
             return &settings->items[i];
         }
     }
     return NULL;
 }
 
+const struct config_setting *server_settings_find(const struct server_settings *settings, const char *key)
+{
+    return find(settings, string_of(key));
+}
+
 const char *server_settings_get(const struct server_settings *settings, const char *key)
 {
-    const struct config_pair *item = find(settings, string_of(key));
+    const struct config_setting *item = find(settings, string_of(key));
 
     return item != NULL ? item->value : NULL;
 }
@@ -74,12 +79,12 @@ bool server_settings_has(const struct server_settings *settings, const char *key
     return value != NULL && value[0] != '\0';
 }
 
-void server_settings_set(struct server_settings *settings, struct string key, struct string value)
+void server_settings_give(struct server_settings *settings, struct config_setting setting)
 {
-    struct config_pair *item = find(settings, key);
+    struct config_setting *item = find(settings, string_of(setting.name));
 
     if (item == NULL && settings->count == settings->capacity) {
-        const struct config_pair *old = settings->items;
+        const struct config_setting *old = settings->items;
 
         settings->capacity = 2 * settings->capacity + 32;
         settings->items = arena_need(settings->arena, settings->capacity, sizeof(*old));
@@ -87,16 +92,23 @@ void server_settings_set(struct server_settings *settings, struct string key, st
             memcpy(settings->items, old, settings->count * sizeof(*old));
         }
     }
-    if (item == NULL) {
-        item = &settings->items[settings->count++];
-        item->key = arena_copy_string(settings->arena, key).data;
+    *(item != NULL ? item : &settings->items[settings->count++]) = setting;
+}
+
+void server_settings_set(struct server_settings *settings, struct string key, struct string value)
+{
+    const struct config_setting *item = find(settings, key);
+    const char *copy = value.size > 0 ? arena_copy_string(settings->arena, value).data : "";
+
+    if (item == NULL || (item->problem == NULL && strcmp(item->value, copy) != 0)) {
+        server_settings_give(settings, (struct config_setting){arena_copy_string(settings->arena, key).data, copy,
+                                                               .source = CONFIG_SOURCE_DERIVED});
     }
-    item->value = value.size > 0 ? arena_copy_string(settings->arena, value).data : "";
 }
 
 void server_settings_unset(struct server_settings *settings, const char *key)
 {
-    struct config_pair *item = find(settings, string_of(key));
+    struct config_setting *item = find(settings, string_of(key));
 
     if (item != NULL) {
         settings->count--;
@@ -109,6 +121,21 @@ void server_settings_note(struct server_settings *settings, struct string line)
     const char *before = settings->notes != NULL ? settings->notes : "";
 
     settings->notes = arena_format(settings->arena, "%s%.*s\n", before, STRING_ARGS(line)).data;
+}
+
+void server_settings_fail(struct server_settings *settings, const char *format, ...)
+{
+    const char *before = settings->problems != NULL ? settings->problems : "";
+    char line[2 * CONFIG_PROBLEM_MAX];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line) - 1, format, arguments);
+    va_end(arguments);
+    memcpy(line + strlen(line), "\n", sizeof("\n"));
+    if (strstr(before, line) == NULL && strlen(before) + sizeof(line) < INT16_MAX) {
+        settings->problems = arena_format(settings->arena, "%s%s", before, line).data;
+    }
 }
 
 const char *server_cluster_id_of(const char *text, char id[UUID_TEXT_SIZE + 1])
@@ -140,9 +167,9 @@ static void write_escaped(const char *text, const char *special, struct buffer *
 void server_settings_write(const struct server_settings *settings, struct buffer *out)
 {
     for (size_t i = 0; i < settings->count; i++) {
-        write_escaped(settings->items[i].key, "\\=:#!", out);
+        write_escaped(settings->items[i].name, "\\=:#!", out);
         buffer_append(out, "=", 1);
-        write_escaped(settings->items[i].value, "\\", out);
+        write_escaped(placeholders_escape(settings->items[i].value, settings->arena), "\\", out);
         buffer_append(out, "\n", 1);
     }
 }
@@ -196,7 +223,8 @@ static bool is_known(const char *key)
 {
     return server_key_find(node_config_schema(), key) != NULL ||
            server_key_find(controller_config_schema(), key) != NULL ||
-           config_foreign_find(node_config_schema(), string_of(key)) != NULL || begins_with(key, LISTENER_PREFIX);
+           config_foreign_find(node_config_schema(), string_of(key)) != NULL || begins_with(key, LISTENER_PREFIX) ||
+           placeholders_is_provider_key(string_of(key));
 }
 
 static bool is_setting(const char *variable, const char *name)
@@ -232,7 +260,8 @@ static void add_prefixed(struct server_settings *settings, char *const *variable
         }
         key += begins_with(key, "cfg.") ? strlen("cfg.") : 0; /* Bitnami's prefix is KAFKA_CFG_ */
         if (is_known(key)) {
-            server_settings_set(settings, string_of(key), string_of(*variables + size + 1));
+            server_settings_give(settings, (struct config_setting){key, *variables + size + 1, name,
+                                                                   .source = CONFIG_SOURCE_ENVIRONMENT});
         } else {
             buffer_append_format(unknown, "%s%s", unknown->size > 0 ? ", " : "", name);
         }
@@ -251,9 +280,8 @@ const char *server_variable_get(const struct server_environment *environment, co
     return NULL;
 }
 
-/* The text of the file that a variable names, without its last line ends; null with `problem` set. */
-static struct string read_named(const struct server_environment *environment, const char *name, const char *path,
-                                struct arena *arena, struct config_problem *problem)
+struct string server_settings_read_file(struct server_settings *settings, const struct server_environment *environment,
+                                        const char *origin, const char *path)
 {
     struct string text = STRING_NULL;
     struct buffer file;
@@ -262,117 +290,54 @@ static struct string read_named(const struct server_environment *environment, co
     (void)buffer_reserve(&file, 1);
     const int failed = environment->read_file(path, &file);
 
-    if (failed != 0) {
-        config_problem_set(problem, "%s: cannot read %s: %s", name, path, strerror(failed));
+    if (failed != 0 || file.size > (size_t)PROPERTIES_FILE_MAX) {
+        server_settings_fail(settings, "%s: cannot read %s: %s", origin, path,
+                             failed != 0 ? text_file_error(failed) : "it is larger than 1 MiB");
     } else {
         while (file.size > 0 && (file.data[file.size - 1] == '\n' || file.data[file.size - 1] == '\r')) {
             file.size--;
         }
-        text = arena_copy_string(arena, (struct string){(const char *)file.data, file.size});
+        text = arena_copy_string(settings->arena, (struct string){(const char *)file.data, file.size});
     }
     buffer_deinit(&file);
     return text;
 }
 
-static bool add_secret(struct server_settings *settings, const struct server_environment *environment,
-                       const struct secret_variable *variable, struct config_problem *problem)
+static void add_secret(struct server_settings *settings, const struct server_environment *environment,
+                       const struct secret_variable *variable)
 {
     const char *file = server_variable_get(environment, variable->name);
 
     if (file == NULL) {
-        return true;
+        return;
     }
-    struct string value = arena_format(settings->arena, SECRETS_DIRECTORY "%s", file);
+    const char *value = arena_format(settings->arena, SECRETS_DIRECTORY "%s", file).data;
 
     if (variable->password) {
-        value = read_named(environment, variable->name, value.data, settings->arena, problem);
+        value = server_settings_read_file(settings, environment, variable->name, value).data;
+        value = value != NULL ? placeholders_escape(value, settings->arena) : NULL;
     }
-    if (value.data != NULL) {
-        server_settings_set(settings, string_of(variable->key), value);
+    if (value != NULL) {
+        server_settings_give(settings, (struct config_setting){variable->key, value, variable->name,
+                                                               .source = CONFIG_SOURCE_ENVIRONMENT});
     }
-    return value.data != NULL;
 }
 
-/* Without its section LISTENER.KafkaServer, a listener would admit the users of the general section. Returns
- * whether the file has such a section. */
-static bool add_listener_sections(struct server_settings *settings, const char *path, struct string file)
-{
-    bool any = false;
-
-    for (const char *end = strstr(file.data, "." JAAS_SECTION); end != NULL; end = strstr(end + 1, "." JAAS_SECTION)) {
-        struct string listener = {end, 0};
-
-        while (listener.data > file.data &&
-               (isalnum((unsigned char)listener.data[-1]) || strchr("_-", listener.data[-1]) != NULL)) {
-            listener = (struct string){listener.data - 1, listener.size + 1};
-        }
-        const struct string section =
-            jaas_section(file, arena_format(settings->arena, "%.*s." JAAS_SECTION, STRING_ARGS(listener)).data);
-        const struct string key =
-            arena_format(settings->arena, LISTENER_PREFIX "%.*s.sasl.jaas.config", STRING_ARGS(listener));
-
-        if (section.data != NULL && find(settings, key) == NULL) {
-            server_settings_set(settings, key, section);
-        } else if (section.data == NULL) {
-            server_settings_note(settings, arena_format(settings->arena,
-                                                        "the JAAS file %s mentions %.*s." JAAS_SECTION
-                                                        ", but has no complete section of that name",
-                                                        path, STRING_ARGS(listener)));
-        }
-        any = any || section.data != NULL;
-    }
-    return any;
-}
-
-/* As in Kafka, the sections of the JVM's JAAS file apply where no setting names the users. */
-static bool add_jaas_file(struct server_settings *settings, const struct server_environment *environment,
-                          struct config_problem *problem)
-{
-    const char *options = server_variable_get(environment, "KAFKA_OPTS");
-    const char *path = options != NULL ? strstr(options, JAAS_OPTION) : NULL;
-
-    if (path == NULL) {
-        return true;
-    }
-    path += strlen(JAAS_OPTION);
-    path = arena_copy_string(settings->arena, (struct string){path, strcspn(path, " \t\n")}).data;
-    if (server_settings_get(settings, "sasl.jaas.config") != NULL) {
-        server_settings_note(
-            settings, arena_format(settings->arena, "the JAAS file %s is ignored, as sasl.jaas.config is set", path));
-        return true;
-    }
-    const struct string text = read_named(environment, "KAFKA_OPTS", path, settings->arena, problem);
-    const struct string section = jaas_section(text, JAAS_SECTION);
-
-    if (section.data != NULL) {
-        server_settings_set(settings, STRING("sasl.jaas.config"), section);
-    }
-    if (text.data != NULL && !add_listener_sections(settings, path, text) && section.data == NULL) {
-        server_settings_note(settings, arena_format(settings->arena,
-                                                    "the JAAS file %s defines no users: it has no complete section "
-                                                    JAAS_SECTION " { ... };", path));
-    }
-    return text.data != NULL;
-}
-
-enum status server_settings_add_environment(struct server_settings *settings,
-                                            const struct server_environment *environment, struct buffer *unknown,
-                                            struct config_problem *problem)
+void server_settings_add_environment(struct server_settings *settings, const struct server_environment *environment,
+                                     struct buffer *unknown)
 {
     const char *cluster_id = server_variable_get(environment, "CLUSTER_ID");
 
     if (cluster_id != NULL) {
-        server_settings_set(settings, STRING("cluster.id"), string_of(cluster_id));
+        server_settings_give(settings, (struct config_setting){"cluster.id", cluster_id, "CLUSTER_ID",
+                                                               .source = CONFIG_SOURCE_ENVIRONMENT});
     }
     add_prefixed(settings, environment->variables, "KAFKA_", unknown);
     for (size_t i = 0; i < ARRAY_COUNT(secret_variables); i++) {
-        if (!add_secret(settings, environment, &secret_variables[i], problem)) {
-            return STATUS_INVALID;
-        }
+        add_secret(settings, environment, &secret_variables[i]);
     }
     add_prefixed(settings, environment->variables, "MILLRACE_", unknown);
     if (settings->count > PROPERTIES_COUNT_MAX) {
-        return config_invalid(problem, "more than %d settings", PROPERTIES_COUNT_MAX);
+        server_settings_fail(settings, "more than %d settings", PROPERTIES_COUNT_MAX);
     }
-    return add_jaas_file(settings, environment, problem) ? STATUS_OK : STATUS_INVALID;
 }

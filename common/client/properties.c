@@ -25,31 +25,32 @@ void property_options_init(struct property_options *given)
 void property_options_add(struct property_options *given, struct string name, struct string value, const char *place)
 {
     given->items = memory_resize(given->items, given->count + 1, sizeof(*given->items));
-    given->items[given->count++] = (struct property_option){.name = arena_copy_string(&given->arena, name).data,
-                                                            .value = arena_copy_string(&given->arena, value).data,
-                                                            .place = place};
+    given->items[given->count++] = (struct config_setting){.name = arena_copy_string(&given->arena, name).data,
+                                                           .value = arena_copy_string(&given->arena, value).data,
+                                                           .place = place};
 }
 
 void property_options_add_weak(struct property_options *given, struct string name, struct string value,
                                const char *place)
 {
     property_options_add(given, name, value, place);
-    const struct property_option property = given->items[given->count - 1];
+    const struct config_setting property = given->items[given->count - 1];
 
     memmove(given->items + 1, given->items, (given->count - 1) * sizeof(*given->items));
     given->items[0] = property;
 }
 
-/* Blanks at the end of a line are invisible, and Kafka drops them. A password keeps them, because it may end in one. */
-static struct string value_of(const struct property *property)
+void property_options_inherit(struct property_options *given, const struct config_setting *property, const char *place)
 {
-    const bool password = strstr(property->key.data, "password") != NULL;
-    struct string value = property->value;
+    property_options_add_weak(given, string_of(property->name), string_of(property->value), place);
+    given->items[0].written = arena_copy_string(&given->arena, string_of(property->written)).data;
+}
 
-    while (!password && value.size > 0 && (value.data[value.size - 1] == ' ' || value.data[value.size - 1] == '\t')) {
-        value.size--;
-    }
-    return value;
+/* White space around a value is invisible, and Kafka drops it. sasl.password is not a key of Java's clients, and keeps
+ * it, because a profile stores there whatever password was typed. */
+static struct string trimmed_value(const char *name, struct string value)
+{
+    return strcmp(name, "sasl.password") == 0 ? value : properties_trim(value);
 }
 
 enum status property_options_add_text(struct property_options *given, const char *path, struct bytes text,
@@ -61,10 +62,24 @@ enum status property_options_add_text(struct property_options *given, const char
     for (size_t i = 0; status == STATUS_OK && i < properties.count; i++) {
         const struct property *property = &properties.items[i];
 
-        property_options_add(given, property->key, value_of(property),
+        property_options_add(given, property->key, trimmed_value(property->key.data, property->value),
                              arena_format(&given->arena, "%.400s, line %d", path, property->line).data);
+        given->items[given->count - 1].line = property->line;
     }
     return status;
+}
+
+void property_options_fill(struct property_options *given, const struct placeholder_sources *sources)
+{
+    placeholders_fill(given->items, given->count, sources, &given->arena);
+    for (size_t i = 0; i < given->count; i++) {
+        struct config_setting *property = &given->items[i];
+
+        if (property->written != NULL) {
+            property->value =
+                arena_copy_string(&given->arena, trimmed_value(property->name, string_of(property->value))).data;
+        }
+    }
 }
 
 void property_options_deinit(struct property_options *given)

@@ -2,20 +2,11 @@
 #ifndef KAFKA_PROPERTIES_H
 #define KAFKA_PROPERTIES_H
 
-#include "common/base/arena.h"
-#include "common/base/status.h"
-
-struct config_problem;
-
-struct property_option {
-    const char *name;
-    const char *value;
-    const char *place; /* for messages: "-X", or "FILE, line 3" */
-};
+#include "common/config/placeholders.h"
 
 struct property_options {
     struct arena arena; /* of all below */
-    struct property_option *items;
+    struct config_setting *items;
     size_t count;
 };
 
@@ -26,9 +17,14 @@ void property_options_add(struct property_options *given, struct string name, st
 /* The same for a property that is weaker than all others. */
 void property_options_add_weak(struct property_options *given, struct string name, struct string value,
                                const char *place);
+/* The same for a property of another list, whose placeholders are not filled in again. */
+void property_options_inherit(struct property_options *given, const struct config_setting *property,
+                              const char *place);
 /* Adds the contents of the properties file at `path`. Fails as properties_parse does, and then adds nothing. */
 MUST_USE enum status property_options_add_text(struct property_options *given, const char *path, struct bytes text,
                                                struct config_problem *problem);
+/* Fills in the placeholders of all properties. The caller must then look for those that have a `problem`. */
+void property_options_fill(struct property_options *given, const struct placeholder_sources *sources);
 /* The value that counts, or NULL. */
 const char *property_options_get(const struct property_options *given, const char *name);
 /* `text` without blanks at its start, and without blanks and line breaks at its end. */

@@ -2,7 +2,7 @@ millrace_library(config
     SOURCES addresses.c config.c config_definition.c controller_config.c group_keys.c members.c monitoring_config.c
         node_config.c oauth_config.c properties.c protocols.c sasl_config.c security_keys.c server_config.c
         server_keys.c tls_config.c token_keys.c
-        machine_defaults.c store_config.c
+        machine_defaults.c placeholders.c setting.c store_config.c
     LINK oauth audit tls sasl base env trace)
 
 # Configs of topics and groups, whose values come from the metadata image too.

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
+#include "common/config/placeholders.h"
 #include "common/config/properties.h"
 #include "common/config/tls_config.h"
 #include "common/env/disk.h"
@@ -44,22 +45,18 @@ struct config {
     struct listener_setting *listener_settings;
     size_t listener_setting_count;
     struct buffer noted[WARNING_KINDS]; /* names, separated by commas */
-    const char *warnings[WARNING_KINDS];
+    const char *warnings[WARNING_KINDS + 1]; /* one more about the file */
     size_t warning_count;
+    char *const *environment;
     const struct config_inputs *inputs; /* while the config is being read */
+    struct buffer given;                /* then too: struct config_setting of all sources, the weakest first */
     enum status status;                 /* of the first problem */
     struct config_problem first_problem;
 };
 
-/* Where a setting comes from, for texts. */
-struct origin {
-    enum config_source source;
-    const char *path; /* of the file */
-    int line;         /* in the file */
-};
-
 static const char *const source_texts[] = {
     [CONFIG_SOURCE_DEFAULT] = "default",
+    [CONFIG_SOURCE_DERIVED] = "derived",
     [CONFIG_SOURCE_FILE] = "file",
     [CONFIG_SOURCE_ENVIRONMENT] = "environment",
     [CONFIG_SOURCE_FLAG] = "flag",
@@ -71,12 +68,6 @@ static int entry_order(const void *a, const void *b)
     const struct config_entry *right = b;
 
     return strcmp(left->definition->name, right->definition->name);
-}
-
-/* Empty text for a key without default means "none", as if it was not given. */
-static struct string effective_text(const struct config_definition *definition, struct string text)
-{
-    return text.size == 0 && definition->standard == NULL ? STRING_NULL : text;
 }
 
 /* Entries with their defaults. A default that its own definition refuses is our error. */
@@ -143,6 +134,11 @@ bool config_is_refused(const struct config *config, const char *name)
     return entry != NULL && entry->refused;
 }
 
+char *const *config_environment(const struct config *config)
+{
+    return config->environment;
+}
+
 struct disk *config_keys_disk(const struct config *config)
 {
     return config->inputs->open_keys ? config->inputs->disk : NULL;
@@ -152,26 +148,6 @@ struct disk *config_keys_disk(const struct config *config)
 static struct config_entry *config_find_own(struct config *config, struct string name)
 {
     return (struct config_entry *)(uintptr_t)config_find(config, name);
-}
-
-/* Puts the place in front of what is wrong: "server.properties: line 3: ..." */
-static void problem_set_place(struct config_problem *problem, const struct origin *origin)
-{
-    const struct config_problem reason = *problem;
-
-    switch (origin->source) {
-    case CONFIG_SOURCE_FILE:
-        config_problem_set(problem, "%s: line %d: %s", origin->path, origin->line, reason.text);
-        break;
-    case CONFIG_SOURCE_ENVIRONMENT:
-        config_problem_set(problem, "environment: %s", reason.text);
-        break;
-    case CONFIG_SOURCE_FLAG:
-        config_problem_set(problem, "--set: %s", reason.text);
-        break;
-    case CONFIG_SOURCE_DEFAULT:
-        break;
-    }
 }
 
 static void config_note(struct config *config, enum warning_kind kind, struct string name)
@@ -255,7 +231,7 @@ static bool is_harmless(const struct config_schema *schema, struct string name, 
 }
 
 /* A key that is not in the schema's tables. */
-static enum status config_set_foreign(struct config *config, struct string name, struct string text,
+static enum status config_set_foreign(struct config *config, struct string name, const struct config_setting *given,
                                       struct config_problem *problem)
 {
     const struct config_table *other = config->schema->other_role;
@@ -267,13 +243,13 @@ static enum status config_set_foreign(struct config *config, struct string name,
         struct config_value value;
 
         config_note(config, WARNING_OTHER_ROLE, name);
-        return config_value_parse(definition, effective_text(definition, text), &config->arena, &value, problem);
+        return config_setting_parse(given, definition, &config->arena, &value, problem);
     }
     foreign = config_foreign_find(config->schema, name);
     if (foreign == NULL) {
         return config_refuse_unknown(config, name, problem);
     }
-    if (foreign->why != NULL && !is_harmless(config->schema, name, text)) {
+    if (foreign->why != NULL && !is_harmless(config->schema, name, string_of(given->value))) {
         return config_invalid(problem, "%.*s: %s", STRING_ARGS(name), foreign->why);
     }
     config_note(config, WARNING_FOREIGN, name);
@@ -338,9 +314,19 @@ struct string config_listener_key(struct string name, struct string *listener)
     return dot != NULL ? (struct string){dot + 1, name.size - start - listener->size - 1} : STRING_NULL;
 }
 
-static enum status config_set_of_listener(struct config *config, struct string name, struct string text,
-                                          const struct origin *origin, struct config_problem *problem)
+static void entry_set(struct config *config, struct config_entry *entry, struct config_value value,
+                      const struct config_setting *given)
 {
+    entry->value = value;
+    entry->source = given->source;
+    entry->line = given->line;
+    entry->written = arena_copy_string(&config->arena, string_of(given->written)).data;
+}
+
+static enum status config_set_of_listener(struct config *config, const struct config_setting *given,
+                                          struct config_problem *problem)
+{
+    const struct string name = string_of(given->name);
     struct string listener;
     const struct string key = without_mechanism(config, config_listener_key(name, &listener));
     const struct config_entry *entry = listener.size > 0 ? config_find(config, key) : NULL;
@@ -349,14 +335,13 @@ static enum status config_set_of_listener(struct config *config, struct string n
     enum status status;
 
     if (entry == NULL && listener.size > 0 && config_foreign_find(config->schema, key) != NULL) {
-        return config_set_foreign(config, key, text, problem);
+        return config_set_foreign(config, key, given, problem);
     }
     if (entry == NULL || (entry->definition->flags & CONFIG_FLAG_LISTENER) == 0) {
         return config_invalid(problem, "%.*s: not a key that can be set per listener (listener.name.NAME.KEY)",
                               STRING_ARGS(name));
     }
-    status = config_value_parse(entry->definition, effective_text(entry->definition, text), &config->arena, &value,
-                                problem);
+    status = config_setting_parse(given, entry->definition, &config->arena, &value, problem);
     if (status != STATUS_OK) {
         return status;
     }
@@ -369,9 +354,7 @@ static enum status config_set_of_listener(struct config *config, struct string n
         setting->listener = arena_copy_string(&config->arena, listener);
     }
     setting->entry = *entry;
-    setting->entry.value = value;
-    setting->entry.source = origin->source;
-    setting->entry.line = origin->line;
+    entry_set(config, &setting->entry, value, given);
     return STATUS_OK;
 }
 
@@ -390,41 +373,72 @@ static bool is_empty_tiering_key(const struct config_entry *entry, struct string
 }
 
 /* One setting from any source; a later source replaces what an earlier one said. */
-static void config_set(struct config *config, struct string name, struct string text, const struct origin *origin)
+static void config_set(struct config *config, const struct config_setting *given)
 {
+    const struct string name = string_of(given->name);
     struct config_entry *entry = config_find_own(config, name);
     struct config_problem problem;
     struct config_value value;
     enum status status;
 
-    if (is_empty_tiering_key(entry, name, text)) {
+    if (placeholders_is_provider_key(name)) {
+        return;
+    }
+    if (is_empty_tiering_key(entry, name, string_of(given->value))) {
         config_note(config, WARNING_FOREIGN, name);
         return;
     }
     if (entry == NULL && is_of_listener(name)) {
-        status = config_set_of_listener(config, name, text, origin, &problem);
+        status = config_set_of_listener(config, given, &problem);
     } else if (entry == NULL) {
-        status = config_set_foreign(config, name, text, &problem);
+        status = config_set_foreign(config, name, given, &problem);
     } else {
-        status = config_value_parse(entry->definition, effective_text(entry->definition, text), &config->arena, &value,
-                                    &problem);
+        status = config_setting_parse(given, entry->definition, &config->arena, &value, &problem);
         entry->refused = entry->refused || status != STATUS_OK;
     }
     if (status != STATUS_OK) {
-        problem_set_place(&problem, origin);
+        config_setting_locate(given, &problem);
     }
     if (config_passes(config, status, &problem) && entry != NULL) {
-        entry->value = value;
-        entry->source = origin->source;
-        entry->line = origin->line;
+        entry_set(config, entry, value, given);
+    }
+}
+
+/* Adds a setting to those that config_set_all will apply. It overrides an earlier one, which is then not even checked:
+ * its placeholder may name a variable or a file that this machine lacks. */
+static void config_give(struct config *config, struct config_setting setting)
+{
+    struct config_setting *given = (struct config_setting *)(void *)config->given.data;
+
+    for (size_t i = 0; i < config->given.size / sizeof(setting); i++) {
+        if (strcmp(given[i].name, setting.name) == 0) {
+            given[i] = setting;
+            return;
+        }
+    }
+    buffer_append(&config->given, &setting, sizeof(setting));
+}
+
+static void config_set_all(struct config *config, struct arena *scratch)
+{
+    const struct placeholder_sources sources = placeholder_sources_of(config->inputs->disk, config->environment);
+    struct config_setting *given = (struct config_setting *)(void *)config->given.data;
+    const size_t count = config->given.size / sizeof(*given);
+
+    placeholders_fill(given, count, &sources, scratch);
+    for (size_t i = 0; i < config->inputs->filled_count; i++) {
+        config_set(config, &config->inputs->filled[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        config_set(config, &given[i]);
     }
 }
 
 /* False: the file cannot be read or parsed, so none of its keys is known. */
-static bool config_read_file(struct config *config, struct disk *disk, const char *path)
+static bool config_read_file(struct config *config, struct disk *disk, const char *path, struct arena *scratch)
 {
     struct config_problem problem;
-    struct arena scratch;
+    struct config_problem reason;
     struct properties properties;
     uint8_t *data;
     size_t size;
@@ -434,22 +448,21 @@ static bool config_read_file(struct config *config, struct disk *disk, const cha
         config_problem_set(&problem, "%s: %s", path, status_text(status));
         return config_passes(config, status, &problem);
     }
-    arena_init(&scratch, CONFIG_ARENA_MAX);
-    status = properties_parse(bytes_of(data, size), &scratch, &properties, &problem);
-    if (status != STATUS_OK) {
-        const struct config_problem reason = problem;
-
-        config_problem_set(&problem, "%s: %s", path, reason.text);
-    }
-    for (size_t i = 0; status == STATUS_OK && i < properties.count; i++) {
-        const struct property *property = &properties.items[i];
-        const struct origin origin = {.source = CONFIG_SOURCE_FILE, .path = path, .line = property->line};
-
-        config_set(config, property->key, property->value, &origin);
-    }
-    arena_deinit(&scratch);
+    status = properties_parse(bytes_of(data, size), scratch, &properties, &reason);
     memory_free(data);
-    return config_passes(config, status, &problem);
+    if (status != STATUS_OK) {
+        config_problem_set(&problem, "%s: %s", path, reason.text);
+        return config_passes(config, status, &problem);
+    }
+    for (size_t i = 0; i < properties.count; i++) {
+        config_give(config, property_setting(&properties.items[i], path, scratch));
+    }
+    const char *warning = properties_warning(&properties, path, &config->arena);
+
+    if (warning != NULL) {
+        config->warnings[config->warning_count++] = warning;
+    }
+    return true;
 }
 
 /* "log.dirs" gives "MILLRACE_LOG_DIRS". */
@@ -519,8 +532,6 @@ static struct string environment_listener_key(struct config *config, struct stri
 
 static void config_read_environment(struct config *config, char *const *environment)
 {
-    const struct origin origin = {.source = CONFIG_SOURCE_ENVIRONMENT};
-
     for (; environment != NULL && *environment != NULL; environment++) {
         const char *equals = strchr(*environment, '=');
         const struct string name = {*environment, equals != NULL ? (size_t)(equals - *environment) : 0};
@@ -535,14 +546,14 @@ static void config_read_environment(struct config *config, char *const *environm
         if (key.data == NULL) {
             config_note(config, WARNING_ENVIRONMENT, name);
         } else {
-            config_set(config, key, string_of(equals + 1), &origin);
+            config_give(config, (struct config_setting){key.data, equals + 1, "environment",
+                                                        .source = CONFIG_SOURCE_ENVIRONMENT});
         }
     }
 }
 
 static void config_read_settings(struct config *config, const char *const *settings, size_t count)
 {
-    const struct origin origin = {.source = CONFIG_SOURCE_FLAG};
     struct config_problem problem;
 
     for (size_t i = 0; i < count; i++) {
@@ -552,8 +563,10 @@ static void config_read_settings(struct config *config, const char *const *setti
             config_problem_set(&problem, "--set: \"%s\" is not key=value", settings[i]);
             (void)config_passes(config, STATUS_INVALID, &problem);
         } else {
-            config_set(config, (struct string){settings[i], (size_t)(equals - settings[i])}, string_of(equals + 1),
-                       &origin);
+            const struct string name = {settings[i], (size_t)(equals - settings[i])};
+
+            config_give(config, (struct config_setting){arena_copy_string(&config->arena, name).data, equals + 1,
+                                                        "--set", .source = CONFIG_SOURCE_FLAG});
         }
     }
 }
@@ -618,23 +631,31 @@ enum status config_read(const struct config_schema *schema, const struct config_
                         struct config_problem *problem)
 {
     struct config *reading = memory_alloc_zero(1, sizeof(*reading));
+    struct arena scratch;
     enum status status;
 
     *config = NULL;
     reading->schema = schema;
     reading->inputs = inputs;
+    reading->environment = inputs->environment;
+    arena_init(&scratch, CONFIG_ARENA_MAX);
     arena_init(&reading->arena, CONFIG_ARENA_MAX);
     for (size_t i = 0; i < WARNING_KINDS; i++) {
         buffer_init(&reading->noted[i]);
     }
     config_fill_defaults(reading);
     reading->listener_settings = arena_need(&reading->arena, LISTENER_SETTINGS_MAX, sizeof(struct listener_setting));
-    if (inputs->path == NULL || config_read_file(reading, inputs->disk, inputs->path)) {
+    if (inputs->path == NULL || config_read_file(reading, inputs->disk, inputs->path, &scratch)) {
         config_read_environment(reading, inputs->environment);
         config_read_settings(reading, inputs->settings, inputs->setting_count);
+        config_set_all(reading, &scratch);
         config_merge_ids(reading);
-        config_check_whole(reading);
+        if (!inputs->incomplete) {
+            config_check_whole(reading);
+        }
     }
+    buffer_deinit(&reading->given);
+    arena_deinit(&scratch);
     reading->inputs = NULL;
     status = reading->status;
     if (status != STATUS_OK) {
@@ -756,11 +777,15 @@ const char *config_warning_at(const struct config *config, size_t index)
     return config->warnings[index];
 }
 
-/* A value as the file would have to say it, on one line. */
+/* A value as the file would have to say it, on one line. A number or one of the key's own words is no secret, but any
+ * other text that was filled in may be one. */
 static void print_value(const struct config_entry *entry, struct buffer *into)
 {
-    const bool hidden = entry->definition->type == CONFIG_TYPE_PASSWORD && !entry->value.null;
-    const struct string text = hidden ? STRING("[hidden]") : entry->value.text;
+    const enum config_type type = entry->definition->type;
+    const bool free_text = (type == CONFIG_TYPE_STRING || type == CONFIG_TYPE_LIST) && entry->definition->words == NULL;
+    const struct string text = type == CONFIG_TYPE_PASSWORD && !entry->value.null ? STRING("[hidden]")
+                               : free_text && entry->written != NULL              ? string_of(entry->written)
+                                                                                  : entry->value.text;
 
     for (size_t i = 0; i < text.size; i++) {
         const char c = text.data[i];
@@ -787,7 +812,7 @@ static void print_entry(const struct config_entry *entry, size_t begin, struct b
     if (entry->source == CONFIG_SOURCE_FILE) {
         buffer_append_format(into, ", line %d", entry->line);
     }
-    buffer_append_format(into, "\n");
+    buffer_append_format(into, "%s\n", entry->written != NULL ? ", filled in" : "");
 }
 
 void config_print(const struct config *config, struct buffer *into)

@@ -6,22 +6,21 @@
  * The environment's name of a key: MILLRACE_ and the key in capitals, '.' as '_', '_' as '__', '-' as '___'; log.dirs
  * is MILLRACE_LOG_DIRS. A key that nobody knows is refused with its line and the nearest known one. Keys that Kafka
  * knows and this server does not are refused if leaving them out would change what the user relies on (TLS, SASL,
- * tiering...), else accepted with a warning. Read once at start, then immutable: it may be read from any thread. */
+ * tiering...), else accepted with a warning. Placeholders are filled in (placeholders.h). Read once at start, then
+ * immutable: it may be read from any thread. */
 #ifndef CONFIG_CONFIG_H
 #define CONFIG_CONFIG_H
 
 #include "common/config/addresses.h"
 #include "common/config/config_definition.h"
 #include "common/config/machine_defaults.h"
+#include "common/config/setting.h"
 
 struct buffer;
 struct config;
 struct disk;
 
 #define CONFIG_TABLES_MAX 12
-
-/* Where a value comes from, weakest first. For DescribeConfigs all but the default are STATIC_BROKER_CONFIG. */
-enum config_source { CONFIG_SOURCE_DEFAULT, CONFIG_SOURCE_FILE, CONFIG_SOURCE_ENVIRONMENT, CONFIG_SOURCE_FLAG };
 
 struct config_table {
     const struct config_definition *rows;
@@ -55,11 +54,15 @@ struct config_schema {
 const struct config_foreign_key *config_foreign_find(const struct config_schema *schema, struct string name);
 
 struct config_inputs {
-    struct disk *disk;            /* of the file; may be NULL if path is */
+    struct disk *disk;            /* of the file and of those that placeholders name; may be NULL if path is */
     const char *path;             /* the file, or NULL */
-    char *const *environment;     /* "NAME=value", NULL at the end; or NULL */
+    char *const *environment;     /* "NAME=value", NULL at the end; or NULL. It must outlive the config. */
     const char *const *settings;  /* "key=value" of --set flags */
     size_t setting_count;
+    /* Settings whose placeholders the caller has filled in. They are weaker than the sources above. */
+    const struct config_setting *filled;
+    size_t filled_count;
+    bool incomplete;              /* settings may be missing, so each is checked only by itself */
     bool open_keys;               /* also check the files of keys and certificates, on `disk` */
     struct machine_facts machine; /* what some defaults depend on */
     /* Called with each problem, in the order in which they are found. May be NULL. */
@@ -74,14 +77,18 @@ struct config_entry {
     struct config_value standard; /* the default's value */
     enum config_source source;
     int line; /* in the file, if the source is the file */
+    const char *written; /* the text with its placeholders; NULL if it had none */
     bool refused; /* a value was given and is invalid; never in a config that config_read returns */
 };
 
-/* Shares `schema`, and keeps no reference to `inputs`. STATUS_INVALID, or what reading the file gave, with `problem`
- * set to the first problem of all that were reported; then *config is NULL. */
+/* Shares `schema`, and keeps only the environment of `inputs`. STATUS_INVALID, or what reading the file gave, with
+ * `problem` set to the first problem of all that were reported; then *config is NULL. */
 MUST_USE enum status config_read(const struct config_schema *schema, const struct config_inputs *inputs,
                                  struct config **config, struct config_problem *problem);
 void config_destroy(struct config *config); /* NULL is allowed */
+
+/* The variables that the config was read with, for the placeholders of other files. May be NULL. */
+char *const *config_environment(const struct config *config);
 
 /* For a schema's `check`, while the config is being read. */
 /* Whether `status` is OK. If not, `problem` is reported and the config will be refused. */
@@ -116,7 +123,8 @@ const struct config_entry *config_find(const struct config *config, struct strin
 size_t config_warning_count(const struct config *config);
 const char *config_warning_at(const struct config *config, size_t index);
 
-/* "key=value  # source", one line per key, for --check-config. */
+/* "key=value  # source", one line per key, for --check-config. Passwords are hidden, and free text is shown with its
+ * placeholders. */
 void config_print(const struct config *config, struct buffer *into);
 
 #endif

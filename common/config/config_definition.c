@@ -306,8 +306,10 @@ enum status config_value_parse(const struct config_definition *definition, struc
     if (text.data == NULL) {
         return STATUS_OK;
     }
-    if (text.size > CONFIG_VALUE_MAX) {
-        return config_invalid(problem, "%s: the value is longer than %d bytes", definition->name, CONFIG_VALUE_MAX);
+    const size_t size_max = definition->type == CONFIG_TYPE_PASSWORD ? CONFIG_PASSWORD_MAX : CONFIG_VALUE_MAX;
+
+    if (text.size > size_max) {
+        return config_invalid(problem, "%s: the value is longer than %zu bytes", definition->name, size_max);
     }
     /* Texts may come from a client and the arena may be that of its request: nothing below runs out of it. */
     if (arena->limit - arena->total < 4 * text.size + VALUE_ARENA_NEED) {

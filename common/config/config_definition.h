@@ -14,6 +14,8 @@
 
 #define CONFIG_PROBLEM_MAX 512
 #define CONFIG_VALUE_MAX 16384 /* bytes of one value as text */
+/* Only a server's own files set a password, and it may be a JAAS text with thousands of users. */
+#define CONFIG_PASSWORD_MAX 1048576
 #define CONFIG_ITEMS_MAX 256   /* items of one list */
 
 /* The numbers are those of DescribeConfigs. */

@@ -1,10 +1,11 @@
-/* The .properties parser: one pass over the bytes with a cursor that knows its line. A key or value is unescaped into a
- * scratch buffer of the arena that is as long as the text, which is enough: an escape is never shorter than what it
- * stands for. */
+/* The .properties parser. As in Java, lines that end with a backslash are joined first. The joined line is then split
+ * into its key and value, whose escapes are resolved in place: an escape is never shorter than what it stands for. */
 #include "common/config/properties.h"
 
 #include "common/base/assert.h"
 #include "common/base/encoding.h"
+
+#define WARNING_ITEMS_MAX 20
 
 struct cursor {
     const uint8_t *at;
@@ -13,7 +14,7 @@ struct cursor {
     struct config_problem *problem;
 };
 
-/* Where unescaped bytes go. */
+/* Where joined and unescaped bytes go. */
 struct scratch {
     char *data;
     size_t size;
@@ -101,21 +102,12 @@ static enum status read_unicode(struct cursor *cursor, struct scratch *scratch)
     return STATUS_OK;
 }
 
-/* What a backslash begins; the cursor is behind it. */
+/* What a backslash begins; the cursor is behind it. A joined line never ends with a backslash that escapes nothing. */
 static enum status read_escape(struct cursor *cursor, struct scratch *scratch)
 {
-    uint8_t c;
+    ASSERT(cursor->at < cursor->end);
+    uint8_t c = *cursor->at++;
 
-    if (cursor->at == cursor->end) {
-        return STATUS_OK;
-    }
-    c = *cursor->at;
-    if (is_line_end(c)) {
-        skip_line_end(cursor);
-        skip_blanks(cursor);
-        return STATUS_OK;
-    }
-    cursor->at++;
     switch (c) {
     case 'u':
         return read_unicode(cursor, scratch);
@@ -138,12 +130,12 @@ static enum status read_escape(struct cursor *cursor, struct scratch *scratch)
     return STATUS_OK;
 }
 
-/* Up to the end of the line, for a key also up to a separator, which stays. */
+/* Up to the end of the joined line, for a key only up to a separator, which stays. */
 static enum status read_text(struct cursor *cursor, bool key, struct arena *arena, struct scratch *scratch,
                              struct string *text)
 {
     scratch->size = 0;
-    while (cursor->at < cursor->end && !is_line_end(*cursor->at)) {
+    while (cursor->at < cursor->end) {
         const uint8_t c = *cursor->at;
 
         if (key && (c == '=' || c == ':' || is_blank(c))) {
@@ -164,69 +156,86 @@ static enum status read_text(struct cursor *cursor, bool key, struct arena *aren
     return STATUS_OK;
 }
 
-/* One key and value; the cursor is at the key's first character and ends behind the line. */
-static enum status read_property(struct cursor *cursor, struct arena *arena, struct scratch *scratch,
-                                 struct property *property)
+/* A zero byte would cut a text short unnoticed. Other bytes that are not UTF-8 would break each response with them. */
+static enum status check_bytes(const struct cursor *cursor, struct property *property)
 {
-    enum status status;
+    for (const uint8_t *at = cursor->at; at < cursor->end;) {
+        const size_t length = *at != 0 ? utf8_sequence(at, (size_t)(cursor->end - at)) : 0;
 
-    property->line = cursor->line;
-    status = read_text(cursor, true, arena, scratch, &property->key);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (property->key.size == 0 || property->key.size > PROPERTIES_KEY_MAX) {
-        return config_invalid(cursor->problem, "line %d: the key is %s", property->line,
-                              property->key.size == 0 ? "empty" : "too long");
-    }
-    skip_blanks(cursor);
-    if (cursor->at < cursor->end && (*cursor->at == '=' || *cursor->at == ':')) {
-        cursor->at++;
-        skip_blanks(cursor);
-    }
-    status = read_text(cursor, false, arena, scratch, &property->value);
-    skip_line_end(cursor);
-    return status;
-}
-
-static enum status check_duplicate(const struct properties *properties, const struct property *property,
-                                   struct config_problem *problem)
-{
-    for (size_t i = 0; i < properties->count; i++) {
-        if (string_equal(properties->items[i].key, property->key)) {
-            return config_invalid(problem, "line %d: %.*s is already set on line %d", property->line,
-                                  STRING_ARGS(property->key), properties->items[i].line);
+        if (length == 0) {
+            return config_invalid(cursor->problem, "line %d: byte 0x%02x is not valid in UTF-8 text; save the file as "
+                                                   "UTF-8", cursor->line, (unsigned)*at);
         }
+        property->beyond_ascii = property->beyond_ascii || length > 1;
+        at += length;
     }
     return STATUS_OK;
 }
 
-/* Bytes of the character that begins with `lead`; 0 if none does. */
-static size_t utf8_length(uint8_t lead)
+/* Splits the joined line in `scratch`, which begins on `line`. */
+static enum status read_property(struct scratch *scratch, int line, struct arena *arena, struct property *property,
+                                 struct config_problem *problem)
 {
-    return lead < 0x80 ? 1 : lead < 0xc2 ? 0 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : lead < 0xf5 ? 4 : 0;
+    const uint8_t *begin = (const uint8_t *)scratch->data;
+    struct cursor cursor = {.at = begin, .end = begin + scratch->size, .line = line, .problem = problem};
+
+    *property = (struct property){.line = line};
+    enum status status = check_bytes(&cursor, property);
+
+    status = status == STATUS_OK ? read_text(&cursor, true, arena, scratch, &property->key) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (property->key.size == 0 || property->key.size > PROPERTIES_KEY_MAX) {
+        return config_invalid(problem, "line %d: the key is %s", line, property->key.size == 0 ? "empty" : "too long");
+    }
+    skip_blanks(&cursor);
+    if (cursor.at < cursor.end && (*cursor.at == '=' || *cursor.at == ':')) {
+        cursor.at++;
+        skip_blanks(&cursor);
+    }
+    return read_text(&cursor, false, arena, scratch, &property->value);
 }
 
-/* A zero byte would cut names short without anybody noticing; other bytes that are no UTF-8 would break every answer
- * that shows the value. */
-static enum status check_bytes(struct bytes text, struct config_problem *problem)
+/* Copies the next line that is neither empty nor a comment into `scratch`, with the lines that continue it. Returns the
+ * number of its first line, or 0 at the end of the text. */
+static int join_line(struct cursor *cursor, struct scratch *scratch)
 {
-    int line = 1;
+    int first = 0;
+    bool continued = false;
 
-    for (size_t i = 0; i < text.size;) {
-        const uint8_t lead = text.data[i];
-        const size_t length = utf8_length(lead);
-        bool valid = lead != 0 && length > 0 && length <= text.size - i;
-
-        for (size_t k = 1; valid && k < length; k++) {
-            valid = (text.data[i + k] & 0xc0) == 0x80;
+    scratch->size = 0;
+    while (cursor->at < cursor->end && (scratch->size == 0 || continued)) {
+        skip_blanks(cursor);
+        first = scratch->size == 0 ? cursor->line : first;
+        continued = false;
+        if (scratch->size > 0 || cursor->at == cursor->end || (*cursor->at != '#' && *cursor->at != '!')) {
+            for (; cursor->at < cursor->end && !is_line_end(*cursor->at); cursor->at++) {
+                continued = *cursor->at == '\\' && !continued;
+                scratch->data[scratch->size++] = (char)*cursor->at;
+            }
         }
-        if (!valid) {
-            return config_invalid(problem, "line %d: byte 0x%02x is not valid in UTF-8 text", line, (unsigned)lead);
-        }
-        line += lead == '\n' ? 1 : 0;
-        i += length;
+        scratch->size -= continued ? 1 : 0;
+        skip_line(cursor);
     }
+    return scratch->size > 0 ? first : 0;
+}
+
+static enum status add_property(struct properties *properties, struct property property,
+                                struct config_problem *problem)
+{
+    const struct property *earlier = properties_get(properties, property.key);
+
+    if (earlier != NULL) {
+        property.replaced_line = string_equal(earlier->value, property.value) ? earlier->replaced_line : earlier->line;
+        properties->items[earlier - properties->items] = property;
+        return STATUS_OK;
+    }
+    if (properties->count == PROPERTIES_COUNT_MAX) {
+        config_problem_set(problem, "line %d: more than %d keys", property.line, PROPERTIES_COUNT_MAX);
+        return STATUS_TOO_LARGE;
+    }
+    properties->items[properties->count++] = property;
     return STATUS_OK;
 }
 
@@ -234,33 +243,15 @@ static enum status parse_lines(struct bytes text, struct arena *arena, struct pr
                                struct config_problem *problem)
 {
     struct cursor cursor = {.at = text.data, .end = text.data + text.size, .line = 1, .problem = problem};
-    struct scratch scratch = {.data = NULL};
-    enum status status = check_bytes(text, problem);
+    struct scratch scratch = {.data = arena_need(arena, text.size + 1, 1)};
+    enum status status = STATUS_OK;
 
-    if (status != STATUS_OK) {
-        return status;
-    }
     properties->items = arena_need(arena, PROPERTIES_COUNT_MAX, sizeof(*properties->items));
-    scratch.data = arena_need(arena, text.size + 1, 1);
-    while (status == STATUS_OK && cursor.at < cursor.end) {
+    for (int line; status == STATUS_OK && (line = join_line(&cursor, &scratch)) != 0;) {
         struct property property;
 
-        skip_blanks(&cursor);
-        if (cursor.at == cursor.end || is_line_end(*cursor.at) || *cursor.at == '#' || *cursor.at == '!') {
-            skip_line(&cursor);
-            continue;
-        }
-        status = read_property(&cursor, arena, &scratch, &property);
-        if (status == STATUS_OK) {
-            status = check_duplicate(properties, &property, problem);
-        }
-        if (status == STATUS_OK && properties->count == PROPERTIES_COUNT_MAX) {
-            config_problem_set(problem, "line %d: more than %d keys", property.line, PROPERTIES_COUNT_MAX);
-            status = STATUS_TOO_LARGE;
-        }
-        if (status == STATUS_OK) {
-            properties->items[properties->count++] = property;
-        }
+        status = read_property(&scratch, line, arena, &property, problem);
+        status = status == STATUS_OK ? add_property(properties, property, problem) : status;
     }
     return status;
 }
@@ -278,4 +269,44 @@ enum status properties_parse(struct bytes text, struct arena *arena, struct prop
         return STATUS_INVALID;
     }
     return parse_lines(text.size > 0 ? text : bytes_of("", 0), arena, properties, problem);
+}
+
+const struct property *properties_get(const struct properties *properties, struct string key)
+{
+    for (size_t i = 0; i < properties->count; i++) {
+        if (string_equal(properties->items[i].key, key)) {
+            return &properties->items[i];
+        }
+    }
+    return NULL;
+}
+
+struct config_setting property_setting(const struct property *property, const char *path, struct arena *arena)
+{
+    return (struct config_setting){.name = property->key.data,
+                                   .value = property->value.data,
+                                   .place = arena_format(arena, "%.300s: line %d", path, property->line).data,
+                                   .source = CONFIG_SOURCE_FILE,
+                                   .line = property->line};
+}
+
+const char *properties_warning(const struct properties *properties, const char *path, struct arena *arena)
+{
+    const char *text = NULL;
+
+    for (size_t i = 0, listed = 0; i < properties->count && listed < WARNING_ITEMS_MAX; i++) {
+        const struct property *property = &properties->items[i];
+
+        if (property->replaced_line != 0) {
+            text = arena_format(arena, "%s%s line %d replaces the value of %s on line %d", text != NULL ? text : path,
+                                listed++ > 0 ? ";" : ":", property->line, property->key.data,
+                                property->replaced_line).data;
+        }
+        if (property->beyond_ascii) {
+            text = arena_format(arena, "%s%s line %d is read as UTF-8, but Kafka reads it as ISO 8859-1 (both read "
+                                       "\\uXXXX alike)", text != NULL ? text : path, listed++ > 0 ? ";" : ":",
+                                property->line).data;
+        }
+    }
+    return text;
 }

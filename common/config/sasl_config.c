@@ -25,14 +25,14 @@ static enum status read_jaas(const struct config *config, struct string listener
                              struct arena *arena, struct jaas *jaas, struct config_problem *problem)
 {
     const struct config_entry *entry = jaas_entry(config, listener, mechanism);
-    const char *why;
+    struct jaas_problem why;
 
     *jaas = (struct jaas){0};
-    if (entry->value.null || jaas_read(entry->value.text, arena, jaas, &why) == STATUS_OK) {
+    if (entry->value.null || jaas_read_for(entry->value.text, mechanism, arena, jaas, &why) == STATUS_OK) {
         return STATUS_OK;
     }
     return config_invalid(problem, "%s (listener %.*s): the value %s", entry->definition->name, STRING_ARGS(listener),
-                          why);
+                          why.why);
 }
 
 /* The mechanism with which cluster members authenticate on a listener of this name. */

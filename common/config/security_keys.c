@@ -79,6 +79,9 @@ static const struct config_definition rows[] = {
                  "Time after which a client must re-authenticate or be disconnected; 0 means never."),
     CONFIG_INT32("connection.failed.authentication.delay.ms", CONFIG_UNIT_MS, CONFIG_FLAG_NONE, "100", 0, 60000,
                  "Delay before the response to a failed authentication."),
+    CONFIG_LIST("config.providers", CONFIG_FLAG_NONE, NULL, NULL, NULL,
+                "Optional: placeholders with the providers env, file and directory are always filled in. "
+                "config.providers.NAME.class gives one of them another name."),
     CONFIG_TEXT("cluster.members", CONFIG_FLAG_OWN, NULL, NULL,
                 "Principals that count as cluster members in addition to the user of sasl.jaas.config, as "
                 "User:NAME;User:SUBJECT. Use the same list on every server."),

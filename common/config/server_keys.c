@@ -269,7 +269,6 @@ const struct config_foreign_key server_foreign_keys[] = {
     {"follower.fetch.last.tiered.offset.enable", "a new follower always copies the leader's local log"},
     {"create.topic.policy.class.name", "Java classes cannot be loaded"},
     {"alter.config.policy.class.name", "Java classes cannot be loaded"},
-    {"config.providers*", "config providers are not supported"},
     {"early.start.listeners", NULL},
     {"inter.broker.listener.name", NULL},
     {"controller.quorum.auto.join.enable", "a new controller observes the quorum until: millrace quorum add ID"},

@@ -1,273 +1,195 @@
-/* One login module of a JAAS configuration: its class, a control flag, options, a semicolon. */
+/* The login modules of a JAAS text. Each has its class, a control flag, options and a semicolon. */
 #include "common/sasl/jaas.h"
+
+#include "common/sasl/jaas_tokens.h"
 
 #include <strings.h>
 
 #define USER_PREFIX "user_"
+#define MODULES_MAX 16
 
 static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
 
 struct jaas_reader {
-    struct string rest;
+    struct jaas_tokens tokens;
+    struct jaas_token token; /* the next one */
     struct arena *arena;
-    struct jaas *jaas;
-    size_t user_capacity;
     const char *why;
 };
 
-static bool is_space(char c)
-{
-    return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f';
-}
-
-static void skip(struct jaas_reader *reader, size_t size)
-{
-    reader->rest.data += size;
-    reader->rest.size -= size;
-}
-
-/* The size of the Java comment at the start of `text`, or 0. One that is never closed reaches to the end. */
-static size_t comment_size(struct string text)
-{
-    const char *close;
-    const char *end;
-
-    if (text.size < 2 || text.data[0] != '/' || (text.data[1] != '/' && text.data[1] != '*')) {
-        return 0;
-    }
-    close = text.data[1] == '/' ? "\n" : "*/";
-    end = memmem(text.data + 2, text.size - 2, close, strlen(close));
-    return end != NULL ? (size_t)(end - text.data) + strlen(close) : text.size;
-}
-
-/* Skips white space and comments. */
-static void skip_space(struct jaas_reader *reader)
-{
-    while (reader->rest.size > 0) {
-        const size_t size = is_space(reader->rest.data[0]) ? 1 : comment_size(reader->rest);
-
-        if (size == 0) {
-            return;
-        }
-        skip(reader, size);
-    }
-}
-
 static enum status fail(struct jaas_reader *reader, const char *why)
 {
-    reader->why = why;
+    reader->why = reader->token.kind == JAAS_UNTERMINATED ? "has an unterminated quoted string" : why;
     return STATUS_INVALID;
 }
 
-/* Up to white space, '=', ';' or a quote. */
-static struct string take_word(struct jaas_reader *reader)
+static void advance(struct jaas_reader *reader)
 {
-    struct string word = {reader->rest.data, 0};
-
-    while (reader->rest.size > 0 && !is_space(reader->rest.data[0]) && reader->rest.data[0] != '=' &&
-           reader->rest.data[0] != ';' && reader->rest.data[0] != '"') {
-        skip(reader, 1);
-        word.size++;
-    }
-    return word;
+    reader->token = jaas_token_next(&reader->tokens);
 }
 
-/* Three digits at most, and no more than a byte. */
-static char take_octal(struct jaas_reader *reader)
+/* The value of the next token; null if that is no text or does not fit into the arena. */
+static struct string peek_text(const struct jaas_reader *reader)
 {
-    int value = 0;
-
-    for (int i = 0; i < 3 && reader->rest.size > 0; i++) {
-        const int digit = reader->rest.data[0] - '0';
-
-        if (digit < 0 || digit > 7 || value * 8 + digit > UINT8_MAX) {
-            break;
-        }
-        value = value * 8 + digit;
-        skip(reader, 1);
-    }
-    return (char)value;
+    return jaas_token_is_text(reader->token) ? jaas_token_value(reader->token, reader->arena) : STRING_NULL;
 }
 
-/* What stands behind a backslash, as Java's tokenizer has it. */
-static char take_escaped(struct jaas_reader *reader)
+/* The array doubles whenever the count reaches a power of two. */
+static enum status add_user(struct jaas_reader *reader, struct jaas *jaas, struct jaas_user user)
 {
-    static const char names[] = "abfnrtv";
-    static const char values[] = "\a\b\f\n\r\t\v";
-    const char c = reader->rest.data[0];
-    const char *found = memchr(names, c, sizeof(names) - 1);
+    const size_t count = jaas->user_count;
 
-    if (c >= '0' && c <= '7') {
-        return take_octal(reader);
+    if (count == JAAS_USERS_MAX) {
+        return fail(reader, "defines more than 10000 users");
     }
-    skip(reader, 1);
-    return found != NULL ? values[found - names] : c;
-}
-
-/* Where the quotation ends that begins here; 0 if it does not. */
-static size_t quoted_size(struct string text)
-{
-    for (size_t i = 1; i < text.size; i++) {
-        if (text.data[i] == text.data[0]) {
-            return i;
-        }
-        i += text.data[i] == '\\' ? 1 : 0;
-    }
-    return 0;
-}
-
-static enum status take_quoted(struct jaas_reader *reader, struct string *value)
-{
-    const size_t end = quoted_size(reader->rest);
-    const char *last = reader->rest.data + end;
-    char *out = arena_alloc(reader->arena, end + 1);
-    size_t size = 0;
-
-    if (end == 0) {
-        return fail(reader, "has an unterminated quoted string");
-    }
-    if (out == NULL) {
-        return fail(reader, "is too long");
-    }
-    skip(reader, 1);
-    while (reader->rest.data < last) {
-        const char c = reader->rest.data[0];
-
-        if (c == '\\') {
-            skip(reader, 1);
-            out[size++] = take_escaped(reader);
-        } else {
-            skip(reader, 1);
-            out[size++] = c;
-        }
-    }
-    skip(reader, 1);
-    *value = (struct string){out, size};
-    return STATUS_OK;
-}
-
-/* A word, or a text in double or single quotes. */
-static enum status take_token(struct jaas_reader *reader, struct string *token)
-{
-    if (reader->rest.size > 0 && (reader->rest.data[0] == '"' || reader->rest.data[0] == '\'')) {
-        return take_quoted(reader, token);
-    }
-    *token = take_word(reader);
-    return STATUS_OK;
-}
-
-static enum status add_user(struct jaas_reader *reader, struct string name, struct string password)
-{
-    struct jaas *jaas = reader->jaas;
-
-    if (jaas->user_count == reader->user_capacity) {
-        const size_t capacity = reader->user_capacity > 0 ? 2 * reader->user_capacity : 4;
-        struct jaas_user *grown =
-            capacity <= 2 * JAAS_USERS_MAX ? arena_alloc_array(reader->arena, capacity, sizeof(*grown)) : NULL;
+    if ((count & (count - 1)) == 0) {
+        struct jaas_user *grown = arena_alloc_array(reader->arena, count > 0 ? 2 * count : 1, sizeof(*grown));
 
         if (grown == NULL) {
-            return fail(reader, "defines too many users");
+            return fail(reader, "is too long");
         }
-        if (jaas->user_count > 0) {
-            memcpy(grown, jaas->users, jaas->user_count * sizeof(*grown));
+        if (count > 0) {
+            memcpy(grown, jaas->users, count * sizeof(*grown));
         }
         jaas->users = grown;
-        reader->user_capacity = capacity;
     }
-    jaas->users[jaas->user_count++] = (struct jaas_user){name, password};
+    jaas->users[jaas->user_count++] = user;
     return STATUS_OK;
 }
 
-static enum status read_option(struct jaas_reader *reader)
+static enum status read_option(struct jaas_reader *reader, struct jaas *jaas)
 {
     const size_t prefix = sizeof(USER_PREFIX) - 1;
-    struct string name = STRING_NULL;
+    const struct string name = peek_text(reader);
     struct string value = STRING_NULL;
-    enum status status = take_token(reader, &name);
 
-    if (status != STATUS_OK) {
-        return status;
+    if (name.size > 0) {
+        advance(reader);
     }
-    skip_space(reader);
-    if (name.size == 0 || reader->rest.size == 0 || reader->rest.data[0] != '=') {
+    if (name.size > 0 && jaas_token_is_mark(reader->token, '=')) {
+        advance(reader);
+        value = peek_text(reader);
+    }
+    if (value.data == NULL) {
         return fail(reader, "has an option that is not NAME=\"VALUE\"");
     }
-    skip(reader, 1);
-    skip_space(reader);
-    status = take_token(reader, &value);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    if (reader->jaas->bearer) {
+    advance(reader);
+    if (jaas->bearer) {
         if (string_is(name, "ssl.truststore.location")) {
-            reader->jaas->truststore = value;
+            jaas->truststore = value;
         }
     } else if (string_is(name, "username")) {
-        reader->jaas->username = value;
+        jaas->username = value;
     } else if (string_is(name, "tokenauth")) {
-        reader->jaas->delegated = string_is(value, "true");
+        jaas->delegated = string_is(value, "true");
     } else if (string_is(name, "password")) {
-        reader->jaas->password = value;
-    } else if (name.size > prefix && memcmp(name.data, USER_PREFIX, prefix) == 0) {
-        return add_user(reader, (struct string){name.data + prefix, name.size - prefix}, value);
+        jaas->password = value;
+    } else if (!jaas->scram && name.size > prefix && string_starts_with(name, STRING(USER_PREFIX))) {
+        return add_user(reader, jaas, (struct jaas_user){{name.data + prefix, name.size - prefix}, value});
     }
     return STATUS_OK;
 }
 
-static enum status read_module(struct jaas_reader *reader)
+static enum status read_class(struct jaas_reader *reader, struct jaas *jaas)
 {
-    const struct string name = take_word(reader);
-    struct string flag;
+    const struct string name = peek_text(reader);
 
-    if (string_is(name, "org.apache.kafka.common.security.scram.ScramLoginModule")) {
-        reader->jaas->scram = true;
-    } else if (string_is(name, "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule")) {
-        reader->jaas->bearer = true;
-    } else if (!string_is(name, "org.apache.kafka.common.security.plain.PlainLoginModule")) {
+    *jaas = (struct jaas){
+        .scram = string_is(name, "org.apache.kafka.common.security.scram.ScramLoginModule"),
+        .bearer = string_is(name, "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule")};
+    if (!jaas->scram && !jaas->bearer && !string_is(name, "org.apache.kafka.common.security.plain.PlainLoginModule")) {
         return fail(reader, "must begin with org.apache.kafka.common.security.plain.PlainLoginModule, "
                             "org.apache.kafka.common.security.scram.ScramLoginModule or "
                             "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule");
     }
-    skip_space(reader);
-    flag = take_word(reader);
+    advance(reader);
+    const struct string flag = peek_text(reader);
+
     for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
         if (flag.size == strlen(flags[i]) && strncasecmp(flag.data, flags[i], flag.size) == 0) {
+            advance(reader);
             return STATUS_OK;
         }
     }
     return fail(reader, "must have \"required\" after the login module");
 }
 
-static enum status read_all(struct jaas_reader *reader)
+static enum status read_module(struct jaas_reader *reader, struct jaas *jaas)
 {
-    enum status status;
+    enum status status = read_class(reader, jaas);
 
-    skip_space(reader);
-    status = read_module(reader);
-    for (;;) {
-        skip_space(reader);
-        if (status != STATUS_OK) {
-            return status;
-        }
-        if (reader->rest.size == 0) {
-            return fail(reader, "must end with a semicolon");
-        }
-        if (reader->rest.data[0] == ';') {
-            break;
-        }
-        status = read_option(reader);
+    while (status == STATUS_OK && !jaas_token_is_mark(reader->token, ';')) {
+        status = reader->token.kind == JAAS_END ? fail(reader, "must end with a semicolon") : read_option(reader, jaas);
     }
-    skip(reader, 1);
-    skip_space(reader);
-    return reader->rest.size == 0 ? STATUS_OK : fail(reader, "must contain exactly one login module");
+    if (status == STATUS_OK) {
+        advance(reader);
+    }
+    return status;
 }
 
 enum status jaas_read(struct string text, struct arena *arena, struct jaas *jaas, const char **why)
 {
-    struct jaas_reader reader = {.rest = text, .arena = arena, .jaas = jaas};
-    const enum status status = read_all(&reader);
+    struct jaas_reader reader = {.tokens = {.rest = text}, .arena = arena};
 
+    advance(&reader);
+    enum status status = read_module(&reader, jaas);
+
+    if (status == STATUS_OK && reader.token.kind != JAAS_END) {
+        status = fail(&reader, "must contain exactly one login module");
+    }
     *why = reader.why;
+    return status;
+}
+
+static bool serves(const struct jaas *module, enum sasl_mechanism mechanism)
+{
+    return module->bearer ? mechanism == SASL_OAUTHBEARER
+                          : module->scram ? mechanism == SASL_SCRAM_SHA_256 || mechanism == SASL_SCRAM_SHA_512
+                                          : mechanism == SASL_PLAIN;
+}
+
+/* The modules are taken from the last to the first, so that an earlier one wins, as in Kafka. */
+static enum status combine(struct jaas_reader *reader, const struct jaas *modules, size_t count,
+                           enum sasl_mechanism mechanism, struct jaas *jaas)
+{
+    const struct jaas *identity = NULL;
+    enum status status = STATUS_OK;
+
+    *jaas = (struct jaas){};
+    for (size_t i = count; i-- > 0;) {
+        const struct jaas *module = &modules[i];
+
+        if (module->username.size > 0 &&
+            (identity == NULL || serves(module, mechanism) || !serves(identity, mechanism))) {
+            identity = module;
+        }
+        jaas->truststore = module->truststore.data != NULL ? module->truststore : jaas->truststore;
+        for (size_t k = 0; k < module->user_count && status == STATUS_OK; k++) {
+            status = add_user(reader, jaas, module->users[k]);
+        }
+    }
+    if (identity != NULL) {
+        jaas->username = identity->username;
+        jaas->password = identity->password;
+    }
+    return status;
+}
+
+enum status jaas_read_for(struct string text, enum sasl_mechanism mechanism, struct arena *arena, struct jaas *jaas,
+                          struct jaas_problem *problem)
+{
+    struct jaas_reader reader = {.tokens = {.rest = text}, .arena = arena};
+    struct jaas modules[MODULES_MAX];
+    size_t count = 0;
+    enum status status;
+
+    advance(&reader);
+    do {
+        status = count < MODULES_MAX ? read_module(&reader, &modules[count++])
+                                     : fail(&reader, "has more than 16 login modules");
+    } while (status == STATUS_OK && reader.token.kind != JAAS_END);
+    status = status == STATUS_OK ? combine(&reader, modules, count, mechanism, jaas) : status;
+    *problem = (struct jaas_problem){reader.why, reader.token.line};
     return status;
 }
 
@@ -280,26 +202,4 @@ const struct jaas_user *jaas_find(const struct jaas *jaas, struct string name)
         }
     }
     return NULL;
-}
-
-struct string jaas_section(struct string file, const char *name)
-{
-    struct jaas_reader reader = {.rest = file};
-    const char *header = NULL; /* where the name of the current section begins */
-    const char *body = NULL;   /* set within the wanted section */
-
-    for (skip_space(&reader); reader.rest.size > 0; skip_space(&reader)) {
-        const char *at = reader.rest.data;
-
-        header = header == NULL && *at != ';' ? at : header;
-        if (*at == '{' && (size_t)(at - header) >= strlen(name) && memcmp(header, name, strlen(name)) == 0 &&
-            (header + strlen(name) == at || is_space(header[strlen(name)]))) {
-            body = at + 1;
-        } else if (*at == '}' && body != NULL) {
-            return (struct string){body, (size_t)(at - body)};
-        }
-        header = *at == '}' ? NULL : header;
-        skip(&reader, (*at == '"' || *at == '\'' ? quoted_size(reader.rest) : 0) + 1);
-    }
-    return STRING_NULL;
 }

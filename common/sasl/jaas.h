@@ -3,8 +3,8 @@
  *     org.apache.kafka.common.security.plain.PlainLoginModule required
  *         username="admin" password="secret" user_admin="secret" user_alice="other";
  *
- * `username` and `password` are the credentials with which this process authenticates to others. Each `user_NAME` is a
- * user that it accepts with PLAIN. */
+ * `username` and `password` are the credentials with which this process authenticates to others. Each `user_NAME` of a
+ * PlainLoginModule is a user that it accepts with PLAIN. */
 #ifndef SASL_JAAS_H
 #define SASL_JAAS_H
 
@@ -30,11 +30,19 @@ struct jaas {
     size_t user_count;
 };
 
-/* The result lives in `arena`. On STATUS_INVALID, `*why` is a static message that quotes no value from the text. */
+/* A client's text, which has one login module. The result lives in `arena` and borrows `text`. On STATUS_INVALID,
+ * `*why` is a static message that quotes no value from the text. */
 MUST_USE enum status jaas_read(struct string text, struct arena *arena, struct jaas *jaas, const char **why);
-/* What stands between the braces of `NAME { ... };` in a JAAS file, borrowed from `file`; null if the file has no such
- * complete section. */
-struct string jaas_section(struct string file, const char *name);
+
+struct jaas_problem {
+    const char *why; /* as for jaas_read */
+    int line;        /* in the text, from 1 */
+};
+
+/* A server's text, which may have a login module for each mechanism. The name and password are those of the first
+ * module of `mechanism` that has a name, or else of the first of any. `scram`, `bearer` and `delegated` are not set. */
+MUST_USE enum status jaas_read_for(struct string text, enum sasl_mechanism mechanism, struct arena *arena,
+                                   struct jaas *jaas, struct jaas_problem *problem);
 /* Returns the user of that name, or NULL. */
 const struct jaas_user *jaas_find(const struct jaas *jaas, struct string name);
 

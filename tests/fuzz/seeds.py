@@ -302,7 +302,9 @@ TEXTS = {
                    b'\0KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://h:9093\0KAFKA_LISTENER_NAME_A_B___C_SSL_KEY_PASSWORD=\0'
                    b'KAFKA_SSL_KEY_CREDENTIALS=a \\\n\0MILLRACE_AUDIT_LOG_FILE=/a\0KAFKA_PORT=tcp://h:1\0'
                    b'KAFKA_OPTS=-Djava.security.auth.login.config=KafkaServer{a="}";}\0',
-                   b'\0/* a */ Client { b=\'{\'; }; // c\nKafkaServer { d required e="\\"}"; };'],
+                   b'\0A=${b}\0KAFKA_BROKER_RACK=${env:A}${$}{${file:k=v:k}${directory:a:b}${e:A}\0'
+                   b'KAFKA_CONFIG_PROVIDERS_E_CLASS=org.apache.kafka.common.config.provider.EnvVarConfigProvider\0',
+                   b'\0/* a */ Client { m required b=\'{\'; }; // c\nKafkaServer { d required e="\\"}"; };'],
     'cli_args': [b'\0millrace\0topic\0create\0hello\0--partitions\x003\0-c\0retention.ms=1\0--if-not-exists\0',
                  b'\0millrace\0consume\0hello\0-o\0beginning\0-e\0--format=%k:%s\0',
                  b'\0millrace\0-b\0localhost:9092\0produce\0-P\0-K:\0-X\0acks=all\0--\0-t\0',

@@ -159,7 +159,7 @@ LIBRARY_HEADERS = {
 
 # Who puts a program together, and so may name the real world.
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
-                 "cli/registry", "cli/schemas", "cli/setup", "cli/tools", "storage-node/registry/http",
+                 "cli/registry", "cli/schemas", "cli/server", "cli/setup", "cli/tools", "storage-node/registry/http",
                  "controller/console/api", "controller/console/sample", "cli/bench", "cli/diagnose", "storage-node")
 
 # Every folder but these, including a subfolder of these, reaches the world through common/env only.

@@ -623,6 +623,7 @@ void mirror_agents_create(struct shard *shard, const uint8_t *secret)
     mirror_sources_init(&agents->sources, &(struct mirror_sources_options){
                                               .env = shard->env,
                                               .directory = config_string(shard->service->config, "mirror.links.dir"),
+                                              .environment = config_environment(shard->service->config),
                                               .secret = secret,
                                               .response_size_max = RESPONSE_BYTES_MAX,
                                               .changed = source_changed,

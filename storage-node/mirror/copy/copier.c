@@ -185,6 +185,7 @@ void mirror_copier_create(struct shard *shard, const uint8_t *secret, struct quo
     const struct mirror_sources_options sources = {
         .env = shard->env,
         .directory = config_string(config, "mirror.links.dir"),
+        .environment = config_environment(config),
         .secret = secret,
         .response_size_max = (uint32_t)batch_bytes_max + RESPONSE_OVERHEAD_BYTES,
         .changed = copier_source_changed,

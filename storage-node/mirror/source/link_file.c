@@ -45,23 +45,37 @@ static enum status require_protocol(const struct property_options *given, struct
     return STATUS_OK;
 }
 
-static enum status parse_file(struct link_file *file, struct disk *disk, const uint8_t secret[SASL_SECRET_SIZE],
-                              struct config_problem *problem)
+static enum status read_properties(struct property_options *properties, struct bytes text,
+                                   const struct placeholder_sources *sources, struct config_problem *problem)
 {
-    enum status status = property_options_add_text(&file->properties, "", file->text, problem);
+    const enum status status = property_options_add_text(properties, "", text, problem);
 
-    if (status != STATUS_OK) {
-        const char *repeated = strstr(problem->text, " is already set on line ");
+    property_options_fill(properties, sources);
+    for (size_t i = 0; i < properties->count; i++) {
+        const struct config_setting *property = &properties->items[i];
 
-        /* The parser quotes a repeated key, which may be the second half of a wrapped password or private key. */
-        if (repeated != NULL) {
-            const struct config_problem quoted = *problem;
-
-            config_problem_set(problem, "%.*s: the key%s", (int)strcspn(quoted.text, ":"), quoted.text,
-                               quoted.text + (repeated - problem->text));
+        if (property->problem != NULL) {
+            return config_invalid(problem, "line %d: %s: %s", property->line, property->name, property->problem);
         }
-        return status;
     }
+    return status;
+}
+
+static bool have_same_values(const struct property_options *a, const struct property_options *b)
+{
+    bool same = a->count == b->count;
+
+    for (size_t i = 0; same && i < a->count; i++) {
+        same = strcmp(a->items[i].name, b->items[i].name) == 0 && strcmp(a->items[i].value, b->items[i].value) == 0;
+    }
+    return same;
+}
+
+static enum status apply_properties(struct link_file *file, struct disk *disk, const uint8_t secret[SASL_SECRET_SIZE],
+                                    struct config_problem *problem)
+{
+    enum status status;
+
     file->client_id = property_options_get(&file->properties, "client.id");
     file->client_id = file->client_id != NULL ? file->client_id : DEFAULT_CLIENT_ID;
     if (strlen(file->client_id) > CLIENT_ID_MAX) {
@@ -73,23 +87,30 @@ static enum status parse_file(struct link_file *file, struct disk *disk, const u
                                : status;
 }
 
-static enum status load_file(struct disk *disk, struct bytes text, const uint8_t secret[SASL_SECRET_SIZE],
+/* The values are compared and not the text, because a password may have changed in a file that a placeholder names. */
+static enum status load_file(const struct placeholder_sources *sources, struct bytes text,
+                             const uint8_t secret[SASL_SECRET_SIZE], const struct link_file *current,
                              struct link_file **out, struct config_problem *problem)
 {
     struct link_file *file = memory_alloc_zero(1, sizeof(*file));
+    bool renewed;
 
     property_options_init(&file->properties);
-    file->text = bytes_of_string(
-        arena_copy_string(&file->properties.arena, (struct string){(const char *)text.data, text.size}));
-    if (parse_file(file, disk, secret, problem) != STATUS_OK) {
-        link_file_destroy(file);
-        return STATUS_INVALID;
+    enum status status = read_properties(&file->properties, text, sources, problem);
+
+    if (status == STATUS_OK && (current == NULL || !have_same_values(&current->properties, &file->properties))) {
+        status = apply_properties(file, sources->disk, secret, problem);
+        *out = status == STATUS_OK ? file : NULL;
+    } else if (status == STATUS_OK && current->security.tls != NULL) {
+        status = tls_reload(current->security.tls, sources->disk, &renewed, problem->text);
     }
-    *out = file;
-    return STATUS_OK;
+    if (*out == NULL) {
+        link_file_destroy(file);
+    }
+    return status == STATUS_OK ? STATUS_OK : STATUS_INVALID;
 }
 
-enum status link_file_read(struct disk *disk, const char *directory, struct string name,
+enum status link_file_read(const struct placeholder_sources *sources, const char *directory, struct string name,
                            const uint8_t secret[SASL_SECRET_SIZE], const struct link_file *current,
                            struct link_file **file, struct config_problem *problem)
 {
@@ -97,7 +118,6 @@ enum status link_file_read(struct disk *disk, const char *directory, struct stri
     char path[DISK_PATH_MAX];
     uint8_t *data = NULL;
     size_t size = 0;
-    bool renewed;
 
     *file = NULL;
     if (!mirror_link_name_valid(name)) {
@@ -106,18 +126,14 @@ enum status link_file_read(struct disk *disk, const char *directory, struct stri
     }
     const int length = snprintf(path, sizeof(path), "%s/%.*s" LINK_FILE_SUFFIX, directory, STRING_ARGS(name));
     enum status status = (size_t)length < sizeof(path)
-                             ? disk_read_file(disk, path, (size_t)PROPERTIES_FILE_MAX, &data, &size)
+                             ? disk_read_file(sources->disk, path, (size_t)PROPERTIES_FILE_MAX, &data, &size)
                              : STATUS_TOO_LARGE;
 
     if (status != STATUS_OK) {
         config_problem_set(problem, "cannot read the link file %s: %s", path, status_text(status));
         return status;
     }
-    if (current == NULL || !bytes_equal(current->text, bytes_of(data, size))) {
-        status = load_file(disk, bytes_of(data, size), secret, file, &why);
-    } else if (current->security.tls != NULL) {
-        status = tls_reload(current->security.tls, disk, &renewed, why.text) == STATUS_OK ? STATUS_OK : STATUS_INVALID;
-    }
+    status = load_file(sources, bytes_of(data, size), secret, current, file, &why);
     memory_free(data);
     if (status != STATUS_OK) {
         config_problem_set(problem, "%s: %s", path, why.text);

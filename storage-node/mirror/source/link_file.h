@@ -14,15 +14,15 @@ struct link_file {
     struct client_security security;
     /* Private. */
     struct property_options properties;
-    struct bytes text;
 };
 
-/* Reads the link's file and the files that it names. Blocks. If `current`, which may be NULL, has the same contents,
- * its certificates are reloaded instead and `*file` is NULL. STATUS_NOT_FOUND: there is no such file. On failure,
- * `problem` is a text for clients: it quotes no address and no secret. */
-MUST_USE enum status link_file_read(struct disk *disk, const char *directory, struct string name,
-                                    const uint8_t secret[SASL_SECRET_SIZE], const struct link_file *current,
-                                    struct link_file **file, struct config_problem *problem);
+/* Reads the link's file, and the files and variables that it names. Blocks. If `current`, which may be NULL, has the
+ * same values, its certificates are reloaded instead and `*file` is NULL. STATUS_NOT_FOUND: there is no such file. On
+ * failure, `problem` is a text for clients: it quotes no address and no secret. */
+MUST_USE enum status link_file_read(const struct placeholder_sources *sources, const char *directory,
+                                    struct string name, const uint8_t secret[SASL_SECRET_SIZE],
+                                    const struct link_file *current, struct link_file **file,
+                                    struct config_problem *problem);
 void link_file_destroy(struct link_file *file); /* NULL is allowed */
 
 #endif

@@ -62,10 +62,11 @@ static void read_file(struct env_job *job)
 {
     struct mirror_source *source = CONTAINER_OF(job, struct mirror_source, job);
     const struct mirror_sources_options *options = &source->set->options;
+    const struct placeholder_sources sources = placeholder_sources_of(options->env->disk, options->environment);
 
     source->next_problem.text[0] = '\0';
-    source->next_status = link_file_read(options->env->disk, options->directory, source->name, options->secret,
-                                         source->file, &source->next_file, &source->next_problem);
+    source->next_status = link_file_read(&sources, options->directory, source->name, options->secret, source->file,
+                                         &source->next_file, &source->next_problem);
 }
 
 static void file_was_read(struct env_job *job)

@@ -18,6 +18,7 @@ struct mirror_source;
 struct mirror_sources_options {
     struct env *env;
     const char *directory;      /* mirror.links.dir */
+    char *const *environment;   /* the variables for placeholders in link files; may be NULL */
     const uint8_t *secret;      /* SASL_SECRET_SIZE random bytes of the node */
     uint32_t response_size_max; /* bytes */
     /* Optional. `read`, `ready`, `generation` or `problem` has changed. Not called inside a function of this header. */

@@ -15,7 +15,7 @@
 /* Whether working properties still work with one more, which replaces an earlier one of its name. */
 static bool accepts(const char *name, const char *value)
 {
-    struct property_option items[] = {
+    struct config_setting items[] = {
         {.name = "security.protocol", .value = "SSL"},
         {.name = "ssl.keystore.location", .value = STORES "keys.p12"},
         {.name = "ssl.keystore.password", .value = "store-secret"},

@@ -121,7 +121,9 @@ static void a_file_that_is_none_is_refused(void **state)
     struct fixture fixture;
 
     (void)state;
-    assert_false(read_text(&fixture, STRING("linger.ms=50\nlinger.ms=60\n")));
+    assert_false(read_text(&fixture, STRING("linger.ms=50\n=60\n")));
+    end(&fixture);
+    assert_false(read_text(&fixture, STRING("sasl.password=${shop.password}\n")));
     end(&fixture);
 }
 

@@ -6,8 +6,10 @@
 
 #include <cmocka.h>
 
-#include "cli/server/server_roles.h"
+#include "cli/server/server_check.h"
+#include "cli/server/server_jaas.h"
 #include "cli/server/server_volume.h"
+#include "common/config/placeholders.h"
 #include "common/config/properties.h"
 #include "common/sasl/jaas.h"
 
@@ -26,6 +28,7 @@ struct fixture {
     struct server_roles roles;
     struct config_problem problem;
     const char *notes;
+    const char *problems;
 };
 
 /* The files of the container; NULL: the file does not exist. */
@@ -71,6 +74,14 @@ static int read_file(const char *path, struct buffer *text)
                                    "in_side.KafkaServer {" PLAIN_USER("few") "};");
         return 0;
     }
+    if (strcmp(path, "/kerberos") == 0) {
+        buffer_append_format(text, "\nKafkaServer {\n" PLAIN_USER("all") "\n\nKrb5LoginModule required;\n};");
+        return 0;
+    }
+    if (strcmp(path, "/zookeeper") == 0) {
+        buffer_append_format(text, "Client { DigestLoginModule required password=\"${zookeeper.password}\"; };");
+        return 0;
+    }
     if (strcmp(path, "/unclosed") == 0) {
         buffer_append_format(text, "KafkaServer {" PLAIN_USER("all"));
         return 0;
@@ -78,7 +89,7 @@ static int read_file(const char *path, struct buffer *text)
     if (strcmp(path, "/etc/kafka/secrets/creds") != 0) {
         return ENOENT;
     }
-    buffer_append_format(text, " se\\cret \r\n");
+    buffer_append_format(text, " se\\cret${x} \r\n");
     return 0;
 }
 
@@ -86,17 +97,20 @@ static bool divide(struct fixture *fixture, bool container, const char **variabl
 {
     const struct server_environment environment = {(char *const *)(uintptr_t)variables, read_file};
     struct server_settings all = {.arena = &fixture->arena};
+    const struct placeholder_sources sources = placeholder_sources_of(NULL, environment.variables);
 
-    if (server_settings_add_environment(&all, &environment, &fixture->unknown, &fixture->problem) != STATUS_OK) {
-        return false;
-    }
+    server_settings_add_environment(&all, &environment, &fixture->unknown);
+    server_jaas_add(&all, &environment);
+    placeholders_fill(all.items, all.count, &sources, all.arena);
     if (container) {
         server_volume_choose(&all, &environment);
     }
-    const enum status status = server_roles_divide(&all, container, &fixture->roles, &fixture->problem);
+    server_roles_divide(&all, container, &fixture->roles);
+    const bool valid = server_roles_check(&all, &fixture->roles, (struct config_inputs){}, NULL);
 
     fixture->notes = all.notes;
-    return status == STATUS_OK;
+    fixture->problems = all.problems;
+    return valid;
 }
 
 /* `expected` is a part of the notes, or NULL if there must be none. */
@@ -122,8 +136,8 @@ static void assert_problem(void **state, const char *expected)
 {
     const struct fixture *fixture = *state;
 
-    if (strstr(fixture->problem.text, expected) == NULL) {
-        fail_msg("%s", fixture->problem.text);
+    if (strstr(fixture->problems, expected) == NULL) {
+        fail_msg("%s", fixture->problems);
     }
 }
 
@@ -162,6 +176,9 @@ static void only_a_container_listens_everywhere_by_default(void **state)
     assert_setting(state, SERVER_NODE, "listeners", "PLAINTEXT://localhost:9092");
     assert_setting(state, SERVER_NODE, "http.host", "(none)");
     assert_setting(state, SERVER_CONTROLLER, "metadata.log.dir", "(none)");
+    assert_true(DIVIDE(false, "KAFKA_ADVERTISED_LISTENERS=A://localhost:1,B://h:2,C://[::1]:3",
+                       "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT"));
+    assert_setting(state, SERVER_NODE, "listeners", "A://localhost:1,B://:2,C://[::1]:3");
     assert_true(DIVIDE(true, "PATH=/bin"));
     assert_setting(state, SERVER_NODE, "listeners", "PLAINTEXT://:9092");
     assert_setting(state, SERVER_NODE, "advertised.listeners", "PLAINTEXT://localhost:9092");
@@ -226,18 +243,35 @@ static void a_password_reaches_the_program_unchanged(void **state)
     struct fixture *fixture = *state;
     struct properties properties;
     struct buffer text;
-    bool found = false;
 
-    assert_true(DIVIDE(true, "KAFKA_SSL_KEY_CREDENTIALS=creds", "KAFKA_BROKER_RACK=a\nlisteners=b"));
+    assert_true(DIVIDE(true, "KAFKA_SSL_KEY_CREDENTIALS=creds", "KAFKA_BROKER_RACK=a\nlisteners=b",
+                       "KAFKA_SSL_KEYSTORE_PASSWORD=${env:MILLRACE_STORE}", "MILLRACE_STORE=${env:PATH}"));
     buffer_init(&text);
     server_settings_write(&fixture->roles.settings[SERVER_NODE], &text);
     assert_int_equal(properties_parse(buffer_bytes(&text), &fixture->arena, &properties, &fixture->problem), STATUS_OK);
     buffer_deinit(&text);
     assert_int_equal(properties.count, fixture->roles.settings[SERVER_NODE].count);
-    for (size_t i = 0; i < properties.count; i++) {
-        found = found || string_is(properties.items[i].value, " se\\cret ");
+    assert_string_equal(properties_get(&properties, STRING("ssl.key.password"))->value.data, " se\\cret${$}{x} ");
+    assert_string_equal(properties_get(&properties, STRING("ssl.keystore.password"))->value.data, "${$}{env:PATH}");
+}
+
+static void one_run_names_every_problem_once(void **state)
+{
+    const struct fixture *fixture = *state;
+
+    assert_false(DIVIDE(true, "KAFKA_LISTENERS=nonsense", "KAFKA_NUM_PARTITIONS=many", "KAFKA_QUORUM_HEARTBEAT_MS=x",
+                        "CLUSTER_ID=${env:ID}", "KAFKA_SASL_KERBEROS_SERVICE_NAME=kafka"));
+    assert_problem(state, "KAFKA_LISTENERS: listeners: ");
+    assert_problem(state, "KAFKA_NUM_PARTITIONS: num.partitions: ");
+    assert_problem(state, "KAFKA_QUORUM_HEARTBEAT_MS: quorum.heartbeat.ms: ");
+    assert_problem(state, "CLUSTER_ID: cluster.id: cannot fill in ${env:ID}");
+    assert_problem(state, "Kerberos");
+    size_t lines = 0;
+
+    for (const char *at = fixture->problems; *at != '\0'; at++) {
+        lines += *at == '\n' ? 1 : 0;
     }
-    assert_true(found);
+    assert_int_equal(lines, 5);
 }
 
 static void mistakes_and_missing_security_are_refused(void **state)
@@ -262,34 +296,34 @@ static void mistakes_and_missing_security_are_refused(void **state)
     }
 }
 
-static void a_jaas_section_is_not_taken_from_comments_or_strings(void **state)
-{
-    const struct string file = STRING("/* KafkaServer { old }; */ Client { a=\"KafkaServer {\"; };\n"
-                                      "KafkaServerB { b }; KafkaServer{ c=\"}\"; // }\n};");
-
-    (void)state;
-    assert_true(string_is(jaas_section(file, "KafkaServer"), " c=\"}\"; // }\n"));
-    assert_null(jaas_section(STRING("KafkaServer { a"), "KafkaServer").data);
-}
-
 static void a_jaas_file_without_effect_is_reported(void **state)
 {
-    const struct fixture *fixture = *state;
+    assert_false(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/unclosed"));
+    assert_problem(state, "/unclosed: line 1: expected a login module, or the }");
+    assert_false(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/kerberos"));
+    assert_problem(state, "/kerberos: line 5: each entry of the section KafkaServer must begin with");
+    assert_true(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/zookeeper"));
+    assert_note(state, "/zookeeper defines no users");
+}
 
-    assert_true(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/unclosed"));
-    assert_non_null(strstr(fixture->notes, "/unclosed defines no users"));
-    assert_true(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/jaas"));
-    assert_non_null(strstr(fixture->notes, "/jaas mentions old.KafkaServer"));
+static bool has_user(struct fixture *fixture, const char *key, const char *user)
+{
+    const char *text = server_settings_get(&fixture->roles.settings[SERVER_NODE], key);
+    struct jaas_problem problem;
+    struct jaas jaas;
+
+    return text != NULL && jaas_read_for(string_of(text), SASL_PLAIN, &fixture->arena, &jaas, &problem) == STATUS_OK &&
+           jaas.user_count == 1 && jaas_find(&jaas, string_of(user)) != NULL;
 }
 
 static void a_listener_gets_its_own_jaas_section(void **state)
 {
     const struct server_settings *node = &((struct fixture *)*state)->roles.settings[SERVER_NODE];
 
-    assert_true(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/jaas"));
-    assert_string_equal(server_settings_get(node, "sasl.jaas.config"), PLAIN_USER("all"));
-    assert_non_null(server_settings_get(node, "listener.name.in_side.sasl.jaas.config"));
-    assert_string_equal(server_settings_get(node, "listener.name.in_side.sasl.jaas.config"), PLAIN_USER("few"));
+    assert_true(DIVIDE(true, "KAFKA_OPTS=-Djava.security.auth.login.config=/unclosed "
+                             "-Djava.security.auth.login.config=/jaas"));
+    assert_true(has_user(*state, "sasl.jaas.config", "all"));
+    assert_true(has_user(*state, "listener.name.in_side.sasl.jaas.config", "few"));
     assert_null(server_settings_get(node, "listener.name.old.sasl.jaas.config"));
 }
 
@@ -390,7 +424,7 @@ int main(void)
         TEST(variables_become_keys),
         TEST(a_password_reaches_the_program_unchanged),
         TEST(mistakes_and_missing_security_are_refused),
-        TEST(a_jaas_section_is_not_taken_from_comments_or_strings),
+        TEST(one_run_names_every_problem_once),
         TEST(a_jaas_file_without_effect_is_reported),
         TEST(a_listener_gets_its_own_jaas_section),
         TEST(any_text_is_a_cluster_id),

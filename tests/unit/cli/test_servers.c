@@ -24,6 +24,7 @@ static int setup(void **state)
     assert_int_equal(chdir(fixture.directory), 0);
     assert_int_equal(mkdir(".local", 0755), 0);
     setenv("HOME", fixture.directory, 1);
+    setenv("TEST_HOST", "b", 1);
     unsetenv("MILLRACE_BOOTSTRAP");
     unsetenv("MILLRACE_CONTROLLERS");
     *state = &fixture;
@@ -32,14 +33,23 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    const struct fixture *fixture = *state;
+    struct fixture *fixture = *state;
 
+    property_options_deinit(&fixture->cli.given);
     (void)unlink(".local/profile");
     (void)rmdir(".local/profile");
     (void)rmdir(".local");
     assert_int_equal(fchdir(fixture->before), 0);
     close(fixture->before);
     return rmdir(fixture->directory);
+}
+
+static bool find_again(struct fixture *fixture)
+{
+    property_options_deinit(&fixture->cli.given);
+    fixture->cli = (struct cli){0};
+    property_options_init(&fixture->cli.given);
+    return cli_find_servers(&fixture->cli);
 }
 
 static bool find(struct fixture *fixture, struct string profile)
@@ -49,8 +59,7 @@ static bool find(struct fixture *fixture, struct string profile)
     assert_non_null(file);
     assert_int_equal(fwrite(profile.data, 1, profile.size, file), profile.size);
     assert_int_equal(fclose(file), 0);
-    fixture->cli = (struct cli){0};
-    return cli_find_servers(&fixture->cli);
+    return find_again(fixture);
 }
 
 static void a_profile_is_read_as_people_save_it(void **state)
@@ -61,6 +70,7 @@ static void a_profile_is_read_as_people_save_it(void **state)
         STRING("bootstrap=a:1\rcontrollers=b:2"),
         STRING("bootstrap=\"a:1\"\ncontrollers = \"b:2\"\n"),
         STRING("bootstrap='a:1'\ncontrollers = 'b:2'\n"),
+        STRING("bootstrap=c:3\nbootstrap : a\\:1\ncontrollers ${env:TEST_HOST}:\\\n    2\n"),
         STRING("\n\n Bootstrap = a:1 \n\t\nCONTROLLERS=\tb:2\n\n"),
     };
     struct fixture *fixture = *state;
@@ -99,19 +109,17 @@ static void a_profile_without_servers_is_no_reason_to_ask_others(void **state)
     }
     assert_int_equal(unlink(".local/profile"), 0);
     assert_int_equal(mkdir(".local/profile", 0755), 0);
-    fixture->cli = (struct cli){0};
-    assert_false(cli_find_servers(&fixture->cli));
+    assert_false(find_again(fixture));
     assert_int_equal(rmdir(".local/profile"), 0);
     assert_int_equal(symlink("nowhere", ".local/profile"), 0);
-    assert_false(cli_find_servers(&fixture->cli));
+    assert_false(find_again(fixture));
 }
 
 static void without_a_profile_it_is_localhost(void **state)
 {
     struct fixture *fixture = *state;
 
-    fixture->cli = (struct cli){0};
-    assert_true(cli_find_servers(&fixture->cli));
+    assert_true(find_again(fixture));
     assert_string_equal(fixture->cli.nodes.items[0].host, "localhost");
     assert_int_equal(fixture->cli.nodes.items[0].port, 9092);
     assert_int_equal(fixture->cli.controllers.items[0].port, 9093);

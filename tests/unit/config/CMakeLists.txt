@@ -1,5 +1,6 @@
 millrace_test(test_config SOURCES test_config.c support.c LINK config security)
 millrace_test(test_properties SOURCES test_properties.c LINK config)
+millrace_test(test_placeholders SOURCES test_placeholders.c support.c LINK config)
 millrace_test(test_config_definition SOURCES test_config_definition.c LINK config)
 millrace_test(test_addresses SOURCES test_addresses.c LINK config)
 millrace_test(test_machine_defaults SOURCES test_machine_defaults.c LINK config)

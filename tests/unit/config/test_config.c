@@ -180,7 +180,7 @@ static void a_bad_value_is_refused_where_it_stands(void **state)
     const char *no_value[] = {"num.loops"};
 
     assert_node_refused(fixture, "\nnum.loops=x", "f.properties: line 4: num.loops: \"x\" is not a whole number");
-    assert_node_refused(fixture, "node.id=2", "f.properties: line 3: node.id is already set on line 1");
+    assert_node_refused(fixture, "=2", "f.properties: line 3: the key is empty");
     fixture->inputs.environment = environment;
     assert_node_refused(fixture, "", "environment: num.loops: \"many\" is not a whole number");
     fixture->inputs.environment = NULL;

@@ -215,7 +215,7 @@ static void all_problems_are_reported_without_their_consequences(void **state)
     fixture->inputs.settings = settings;
     fixture->inputs.setting_count = 1;
     ASSERT_NODE(NODE "nonsense=1\nnum.partitions=0\nlisteners=A://:1,B://:2\ncluster.id=x\nlog.dirs=/a,/a\n",
-                "line 3: unknown key", "line 4: num.partitions", "--set", "A has no security protocol",
+                "--set", "line 3: unknown key", "line 4: num.partitions", "A has no security protocol",
                 "B has no security protocol", "cluster.id", "log.dirs", NULL);
 }
 

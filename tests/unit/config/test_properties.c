@@ -91,6 +91,9 @@ static void a_backslash_joins_lines(void **state)
 
     assert_one(fixture, "log.dirs=/a,\\\n    /b,\\\r\n\t/c\n", "log.dirs", "/a,/b,/c");
     assert_one(fixture, "ke\\\n  y=v", "key", "v");
+    assert_one(fixture, "key \\\n  = v", "key", "v");
+    assert_one(fixture, "\\\n# comment\n\\\n\nkey=a\\\n# b\\\n\n", "key", "a# b");
+    assert_one(fixture, "key=\\u00\\\n 41", "key", "A");
     assert_one(fixture, "key=value\\", "key", "value");
     assert_one(fixture, "key=a\\\\\n", "key", "a\\");
 }
@@ -145,15 +148,31 @@ static void bytes_that_are_no_utf8_are_refused(void **state)
 {
     struct fixture *fixture = *state;
 
-    assert_refused(fixture, "a=1\nk=\xff", "line 2: byte 0xff is not valid in UTF-8 text");
-    assert_refused(fixture, "k=\xc3", "line 1: byte 0xc3 is not valid in UTF-8 text");
+    assert_refused(fixture, "a=1\nk=\xff", "line 2: byte 0xff is not valid in UTF-8 text; save the file as UTF-8");
+    assert_refused(fixture, "k=\xc3", "line 1: byte 0xc3 is not valid in UTF-8 text; save the file as UTF-8");
     assert_int_equal(parse(fixture, "k=\0x", 4), STATUS_INVALID);
-    assert_string_equal(fixture->problem.text, "line 1: byte 0x00 is not valid in UTF-8 text");
+    assert_string_equal(fixture->problem.text, "line 1: byte 0x00 is not valid in UTF-8 text; save the file as UTF-8");
 }
 
-static void a_key_given_twice_is_refused_with_both_lines(void **state)
+static void a_comment_may_have_any_encoding(void **state)
 {
-    assert_refused(*state, "a=1\nb=2\na = 3\n", "line 3: a is already set on line 1");
+    assert_one(*state, "# Gr\xf6\xdf" "e\nkey=value\n", "key", "value");
+}
+
+static void the_last_value_of_a_key_counts(void **state)
+{
+    struct fixture *fixture = *state;
+    const char *text = "a=1\nb=2\na = 3\nb=2\nc=\xc3\xa9\nd=\\u00e9\n";
+
+    assert_int_equal(parse(fixture, text, strlen(text)), STATUS_OK);
+    assert_int_equal(fixture->properties.count, 4);
+    assert_string_equal(properties_get(&fixture->properties, STRING("a"))->value.data, "3");
+    assert_int_equal(properties_get(&fixture->properties, STRING("a"))->line, 3);
+    assert_string_equal(properties_warning(&fixture->properties, "f", &fixture->arena),
+                        "f: line 3 replaces the value of a on line 1; line 5 is read as UTF-8, but Kafka reads it as "
+                        "ISO 8859-1 (both read \\uXXXX alike)");
+    assert_one(fixture, "a=1\na=1", "a", "1");
+    assert_null(properties_warning(&fixture->properties, "f", &fixture->arena));
 }
 
 static void an_empty_or_endless_key_is_refused(void **state)
@@ -223,7 +242,8 @@ int main(void)
         TEST(escapes_stand_for_characters),
         TEST(escapes_that_are_no_character_are_refused),
         TEST(bytes_that_are_no_utf8_are_refused),
-        TEST(a_key_given_twice_is_refused_with_both_lines),
+        TEST(a_comment_may_have_any_encoding),
+        TEST(the_last_value_of_a_key_counts),
         TEST(an_empty_or_endless_key_is_refused),
         TEST(sizes_are_bounded),
         TEST(nothing_gives_no_keys),

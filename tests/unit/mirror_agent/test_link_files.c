@@ -90,6 +90,19 @@ static void a_file_is_read_again_and_an_invalid_one_changes_nothing(void **state
     assert_false(source->ready);
 }
 
+static void a_password_follows_the_file_that_its_placeholder_names(void **state)
+{
+    struct fixture *fixture = *state;
+
+    save(fixture, FILE_PATH, SASL "sasl.password=${directory:/links:password}\n");
+    assert_false(fixture->source->ready);
+    assert_non_null(strstr(fixture->source->problem.text, "line 4: sasl.password: cannot fill in"));
+    save(fixture, "/links/password", "first\n");
+    assert_true(has_password(fixture, "first"));
+    save(fixture, "/links/password", "second\n");
+    assert_true(has_password(fixture, "second"));
+}
+
 static void new_credentials_do_not_go_to_the_brokers_of_the_old_file(void **state)
 {
     struct fixture *fixture = *state;
@@ -129,6 +142,7 @@ static void errors_show_no_secret_and_no_address(void **state)
         SASL "sasl.mechanism=GSSAPI\nsasl.password=hidden\n",
         SASL "sasl.jaas.config=PlainLoginModule required password=\"hidden\n",
         SASL "sasl.password=\nhidden\nhidden\n",
+        SASL "sasl.password=a${hidden}\n",
         "bootstrap.servers=one\nsecurity.protocol=SSL\nssl.certificate.pem=hidden\nssl.key.pem=hidden\n"};
     struct fixture *fixture = *state;
 
@@ -157,6 +171,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_file_is_read_again_and_an_invalid_one_changes_nothing),
+        TEST(a_password_follows_the_file_that_its_placeholder_names),
         TEST(new_credentials_do_not_go_to_the_brokers_of_the_old_file),
         TEST(a_name_stays_in_the_directory),
         TEST(errors_show_no_secret_and_no_address),
