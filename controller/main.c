@@ -9,6 +9,7 @@
 #include "common/crash/crash.h"
 #include "common/runtime/download.h"
 #include "common/runtime/file_system.h"
+#include "common/runtime/permissions.h"
 #include "common/runtime/runtime.h"
 #include "common/runtime/schema/process.h"
 #include "common/runtime/service.h"
@@ -117,6 +118,16 @@ static void on_fatal(void *context, const char *what, enum status why)
     _Exit(EXIT_FAILURE);
 }
 
+/* Closes what the controller has found at its start to other accounts, once it has accepted the directory. */
+static void close_files(const struct controller_options *options)
+{
+    if (!permissions_close_directory(options->directory)) {
+        permissions_close_subdirectory(options->directory, "quorum");
+    }
+    permissions_close_audit_log(config_string(options->config, "audit.log.file"),
+                                config_int32(options->config, "audit.log.backups"));
+}
+
 /* Runs until a signal. A controller that cannot listen is closed as orderly as any other. */
 static int serve(struct program *program, struct controller_options *options, struct config_problem *problem)
 {
@@ -138,6 +149,7 @@ static int serve(struct program *program, struct controller_options *options, st
     if (controller_create(runtime_loop_env(program->loop), options, &program->controller, problem) != STATUS_OK) {
         return complain(problem->text, EXIT_FAILURE);
     }
+    close_files(options);
     status = controller_start(program->controller, problem);
     if (status == STATUS_OK && (runtime_on_signal(program->loop, SIGTERM, on_signal, program) != STATUS_OK ||
                                 runtime_on_signal(program->loop, SIGINT, on_signal, program) != STATUS_OK ||

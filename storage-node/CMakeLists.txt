@@ -1,1 +1,1 @@
-millrace_program(millrace-node SOURCES main.c LINK crash node registry_http runtime_store runtime)
+millrace_program(millrace-node SOURCES close_files.c main.c LINK crash node registry_http runtime_store runtime)

@@ -93,7 +93,7 @@ def runs_the_manuals_line_in_podman():
 
 def keeps_records_on_its_volume_with_any_user_id():
     for number, signal in enumerate(["KILL", "TERM", "INT"]):
-        container = start(f"--volume=kept:{DATA}", "--user=1000680000:0").wait_until_ready()
+        container = start(f"--volume=kept:{DATA}", f"--user={1000680000 + number}:0").wait_until_ready()
         produce("localhost:9092", "orders", [signal])
         assert consume("localhost:9092", "orders") == ["KILL", "TERM", "INT"][:number + 1]
         assert container.stop(signal) == (137 if signal == "KILL" else 0)

@@ -89,6 +89,18 @@ packages)
     rm -f "$root"/readme/*dbgsym*
     within host sh -c 'cd /readme && sh -ex install/01' >"$root/readme/log" 2>&1 ||
         { tail -n 40 "$root/readme/log"; exit 1; }
+    # The configuration is closed by an installation, and again by an upgrade that finds it open.
+    cat >"$root/readme/closed" <<'END'
+set -ex
+cd /etc/millrace
+closed() { test "$(stat -c '%U:%G %a' controller.properties node.properties | uniq)" = 'root:millrace 640'; }
+closed
+chgrp root controller.properties node.properties
+chmod 644 controller.properties node.properties
+dpkg --install /readme/millrace*.deb
+closed
+END
+    within host sh /readme/closed >"$root/readme/log" 2>&1 || { tail -n 40 "$root/readme/log"; exit 1; }
     ;;
 clone)
     within host apt-get install -q --no-install-recommends git >/dev/null

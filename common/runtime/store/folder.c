@@ -6,6 +6,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"
+#include "common/runtime/permissions.h"
 #include "common/runtime/runtime.h"
 
 #include <dirent.h>
@@ -23,9 +24,6 @@
 /* A file in INCOMING that was not written to for this long is left from a crash. */
 #define INCOMING_STALE_SECONDS 3600
 #define FOLDER_COPY_BYTES ((size_t)256 << 10)
-/* Backups of the metadata contain credentials, so other users get no access. */
-#define FOLDER_MODE 0770
-#define OBJECT_MODE 0660
 /* Another server may remove an empty directory between its creation and the rename. */
 #define RENAME_ATTEMPTS 8
 
@@ -127,7 +125,7 @@ static bool parents_make(int root, const char *name)
 
     for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         (void)snprintf(path, sizeof(path), "%.*s", (int)(slash - name), name);
-        if (mkdirat(root, path, FOLDER_MODE) != 0 && errno != EEXIST) {
+        if (mkdirat(root, path, PERMISSIONS_DIRECTORY) != 0 && errno != EEXIST) {
             return false;
         }
     }
@@ -222,7 +220,7 @@ static enum status folder_put(struct store *store, struct store_call *call, cons
     runtime_fill_random(&unique, sizeof(unique));
     (void)snprintf(temporary, sizeof(temporary), INCOMING "/%016" PRIx64, unique);
     const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-    const int descriptor = parents_make(root, temporary) ? openat(root, temporary, flags, OBJECT_MODE) : -1;
+    const int descriptor = parents_make(root, temporary) ? openat(root, temporary, flags, PERMISSIONS_FILE) : -1;
 
     if (descriptor < 0) {
         status = folder_fail(call);
