@@ -228,13 +228,20 @@ static int32_t resource_broker(struct string name)
     return config_read_number(name, INT32_MAX, &id) ? (int32_t)id : -2;
 }
 
+/* Tools choose their features by this key, or else by metadata.version, whose levels above Kafka's they do not know. */
+static const struct config_definition PROTOCOL_VERSION = {
+    .name = "inter.broker.protocol.version",
+    .type = CONFIG_TYPE_STRING,
+    .doc = "The release of Apache Kafka whose protocol this server offers. Setting it has no effect."};
+
 /* What was set for `resource`, the node or all, of Kafka's settings that have no counterpart here, and of the
- * controllers' settings if a node describes them. */
+ * controllers' settings if a node describes them. The former are sensitive, as in Kafka: nothing says whether a key
+ * that we do not define holds a secret. */
 static void add_foreign_rows(const struct description *description, struct string resource,
                              enum topic_config_source source)
 {
     static const struct config_definition foreign = {
-        .name = "", .type = CONFIG_TYPE_STRING, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect in Millrace."};
+        .name = "", .type = CONFIG_TYPE_PASSWORD, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect in Millrace."};
     const struct image *image = description->options->image;
     const size_t count = image_config_count(image, CONFIG_BROKER, resource);
 
@@ -251,22 +258,20 @@ static void add_foreign_rows(const struct description *description, struct strin
 
         if (!weaker && (of_controllers != NULL || node_config_is_idle(config.name)) &&
             wanted(description, config.name)) {
-            row = add_row(description, of_controllers != NULL ? of_controllers : &foreign);
+            const struct config_definition *idle =
+                string_is(config.name, PROTOCOL_VERSION.name) ? &PROTOCOL_VERSION : &foreign;
+
+            row = add_row(description, of_controllers != NULL ? of_controllers : idle);
             row->name = config.name;
             set_values(description, row, &value, 1);
         }
     }
 }
 
-/* Tools choose their features by this key, or else by metadata.version, whose levels above Kafka's they do not know. */
 static void add_protocol_version(const struct description *description)
 {
-    static const struct config_definition definition = {
-        .name = "inter.broker.protocol.version",
-        .type = CONFIG_TYPE_STRING,
-        .doc = "The release of Apache Kafka whose protocol this server offers. Setting it has no effect."};
     const struct topic_config_value value = {
-        .key = string_of(definition.name), .text = STRING("4.3-IV0"), .source = TOPIC_CONFIG_FROM_DEFAULT};
+        .key = string_of(PROTOCOL_VERSION.name), .text = STRING("4.3-IV0"), .source = TOPIC_CONFIG_FROM_DEFAULT};
 
     for (int32_t i = 0; i < description->result->configs_count; i++) {
         if (string_equal(description->result->configs[i].name, value.key)) {
@@ -274,7 +279,7 @@ static void add_protocol_version(const struct description *description)
         }
     }
     if (wanted(description, value.key)) {
-        set_values(description, add_row(description, &definition), &value, 1);
+        set_values(description, add_row(description, &PROTOCOL_VERSION), &value, 1);
     }
 }
 

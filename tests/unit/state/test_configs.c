@@ -579,7 +579,7 @@ static void a_node_describes_its_file_and_others_what_is_dynamic(void **state)
 }
 
 /* Programs that manage clusters set them, and look whether they are there. */
-static void what_only_kafka_has_is_kept_and_shown(void **state)
+static void what_only_kafka_has_is_kept_and_sensitive(void **state)
 {
     struct fixture *fixture = *state;
     const struct describe_configs_response_results_configs *config;
@@ -593,15 +593,22 @@ static void what_only_kafka_has_is_kept_and_shown(void **state)
     assert_int_equal(response.results[0].configs_count, 1);
     config = &response.results[0].configs[0];
     assert_true(string_is(config->name, "num.io.threads"));
-    assert_true(string_is(config->value, "4"));
+    assert_int_equal(config->config_source, TOPIC_CONFIG_FROM_BROKER);
     assert_false(config->read_only);
     config = describe(fixture, CONFIG_BROKER, "1", "background.threads", -1).results[0].configs;
-    assert_true(string_is(config->value, "3"));
     assert_int_equal(config->config_source, TOPIC_CONFIG_FROM_BROKER_DEFAULT);
     assert_int_equal(describe(fixture, CONFIG_BROKER, "", NULL, -1).results[0].configs_count, 2);
     assert_int_equal(alter(fixture, CONFIG_BROKER, "1", "num.io.threads", DELETE, NULL), ERROR_NONE);
     config = describe(fixture, CONFIG_BROKER, "1", "num.io.threads", -1).results[0].configs;
-    assert_true(string_is(config->value, "16"));
+    assert_int_equal(config->config_source, TOPIC_CONFIG_FROM_BROKER_DEFAULT);
+    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "rsm.config.storage.key", SET, "secret"), ERROR_NONE);
+    config = describe(fixture, CONFIG_BROKER, "1", "rsm.config.storage.key", -1).results[0].configs;
+    assert_true(config->is_sensitive);
+    assert_null(config->value.data);
+    assert_int_equal(config->synonyms_count, 0);
+    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "inter.broker.protocol.version", SET, "3.9"), ERROR_NONE);
+    config = describe(fixture, CONFIG_BROKER, "1", "inter.broker.protocol.version", -1).results[0].configs;
+    assert_true(string_is(config->value, "3.9"));
     /* With the reason, as in a file. */
     assert_int_equal(alter(fixture, CONFIG_BROKER, "", "principal.builder.class", SET, "x"), ERROR_INVALID_CONFIG);
 }
@@ -650,7 +657,7 @@ int run_config_tests(void)
         TEST(topics_are_described_together_as_they_are_alone),
         TEST(what_is_named_a_thousand_times_is_described_once),
         TEST(a_node_describes_its_file_and_others_what_is_dynamic),
-        TEST(what_only_kafka_has_is_kept_and_shown),
+        TEST(what_only_kafka_has_is_kept_and_sensitive),
     };
 
     return cmocka_run_group_tests_name("configs", tests, NULL, NULL);
