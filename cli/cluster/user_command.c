@@ -7,7 +7,7 @@
 #include "cli/cluster/users.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
-#include "common/sasl/scram.h"
+#include "common/sasl/scram_pair.h"
 #include "common/wire/error.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <strings.h>
 
-#define SALT_SIZE 24
 /* What a user has: one credential for each SCRAM. */
 #define CREDENTIALS_MAX 2
 
@@ -98,7 +97,7 @@ static int store_password(struct server *server, const char *name, const char *p
 {
     struct alter_user_scram_credentials_request_upsertions wanted[CREDENTIALS_MAX];
     struct alter_user_scram_credentials_request request;
-    uint8_t salts[CREDENTIALS_MAX][SALT_SIZE];
+    uint8_t salts[CREDENTIALS_MAX][SCRAM_PAIR_SALT_SIZE];
     struct scram_key salted[CREDENTIALS_MAX];
     int code;
 
@@ -106,13 +105,13 @@ static int store_password(struct server *server, const char *name, const char *p
     request.upsertions = wanted;
     runtime_fill_random(salts, sizeof(salts));
     for (int i = 0; mechanisms[i] != SASL_PLAIN; i++) {
-        scram_salt_password(mechanisms[i], bytes_of_string(string_of(password)), bytes_of(salts[i], SALT_SIZE),
-                            SCRAM_ITERATIONS_MIN, &salted[i]);
+        scram_salt_password(mechanisms[i], bytes_of_string(string_of(password)),
+                            bytes_of(salts[i], SCRAM_PAIR_SALT_SIZE), SCRAM_PAIR_ITERATIONS, &salted[i]);
         alter_user_scram_credentials_request_upsertions_init(&wanted[i]);
         wanted[i].name = string_of(name);
         wanted[i].mechanism = (int8_t)mechanisms[i];
-        wanted[i].iterations = SCRAM_ITERATIONS_MIN;
-        wanted[i].salt = bytes_of(salts[i], SALT_SIZE);
+        wanted[i].iterations = SCRAM_PAIR_ITERATIONS;
+        wanted[i].salt = bytes_of(salts[i], SCRAM_PAIR_SALT_SIZE);
         wanted[i].salted_password = bytes_of(salted[i].data, scram_key_size(mechanisms[i]));
         request.upsertions_count++;
     }
@@ -136,38 +135,49 @@ bool user_set_random_password(struct server *server, const char *name, char pass
     return store_password(server, name, uuid_format(random, password), BOTH_SCRAMS) == EXIT_DONE;
 }
 
-/* A server cannot tell whether two credentials have the same password, and may not drop one that clients still use. */
-static void warn_of_other_mechanism(struct server *server, const char *name, enum sasl_mechanism changed)
+/* The controller has deleted the other credential if the two were a pair. The server that is asked may not know that
+ * yet, so the note names both outcomes. */
+static void note_other_mechanism(const char *name, enum sasl_mechanism other, bool replaces)
 {
-    const enum sasl_mechanism other[] = {changed == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256,
-                                         SASL_PLAIN};
-
-    if (has_password(server, name, other)) {
+    if (replaces) {
+        cli_note("warning: user %s can no longer use %s, unless a Kafka tool has set that password separately; to "
+                 "change both, leave out --mechanism", name, sasl_mechanism_name(other));
+    } else {
         cli_note("warning: user %s keeps its previous password for %s%s; to change both, leave out --mechanism", name,
-                 sasl_mechanism_name(other[0]),
-                 other[0] == SASL_SCRAM_SHA_512 ? ", which PLAIN, the console and the registry use too" : "");
+                 sasl_mechanism_name(other),
+                 other == SASL_SCRAM_SHA_512 ? ", which PLAIN, the console and the registry use too" : "");
     }
 }
 
 static int create(struct cli *cli, struct server *server, const char *name, const char *password,
                   const enum sasl_mechanism *mechanisms)
 {
+    const enum sasl_mechanism other[] = {mechanisms[0] == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256,
+                                         SASL_PLAIN};
     const bool replaces = has_password(server, name, mechanisms);
+    const bool has_other = mechanisms[1] == SASL_PLAIN && has_password(server, name, other);
+    const bool created = !replaces && !has_other;
     const int code = store_password(server, name, password, mechanisms);
 
-    if (code == EXIT_DONE && replaces) {
+    if (code != EXIT_DONE) {
+        return code;
+    }
+    if (replaces) {
         cli_note("warning: user %s already existed, and its password was replaced; its clients need the new one", name);
     }
-    if (code == EXIT_DONE && mechanisms[1] == SASL_PLAIN) {
-        warn_of_other_mechanism(server, name, mechanisms[0]);
+    if (has_other) {
+        note_other_mechanism(name, other[0], replaces);
     }
-    if (code == EXIT_DONE && cli->json) {
-        json_member_text(cli_json_begin(cli), "user", name);
+    if (cli->json) {
+        struct json_writer *json = cli_json_begin(cli);
+
+        json_member_text(json, "user", name);
+        json_member_bool(json, "created", created);
         cli_json_end(cli);
-    } else if (code == EXIT_DONE) {
-        cli_note("user %s can now authenticate with this password", name);
+    } else {
+        cli_note("user %s %s authenticate with this password", name, created ? "was created, and can" : "can now");
     }
-    return code;
+    return EXIT_DONE;
 }
 
 int user_create_command(struct cli *cli)

@@ -3,6 +3,7 @@
 
 #include "common/env/security.h"
 #include "common/metadata/logins.h"
+#include "common/sasl/scram_pair.h"
 #include "controller/state/access/token_table.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/repeats.h"
@@ -13,7 +14,7 @@
 /* The most entries per request, because the search for duplicate users takes quadratic time. */
 #define CHANGES_MAX 1000
 
-/* One deletion or upsertion of the request. */
+/* One deletion or upsertion that the request names or implies. */
 struct change {
     struct string name;
     int8_t mechanism;
@@ -142,17 +143,56 @@ static void add_record(const struct decision *decision, const struct change *cha
     record->server_key = bytes_of(credential->server_key.data, change->wanted->salted_password.size);
 }
 
-/* Whether the user of an accepted change has a credential for this mechanism afterwards. */
-static bool keeps_credential(const struct alteration *alteration, const struct change *change, int8_t mechanism)
+/* The change for this mechanism of the same user as `change`; NULL if there is none. */
+static const struct change *find_change(const struct alteration *alteration, const struct change *change,
+                                        int8_t mechanism)
 {
     for (size_t i = 0; i < alteration->count; i++) {
         const struct change *other = &alteration->changes[i];
 
         if (other->result == change->result && other->mechanism == mechanism) {
-            return other->wanted != NULL;
+            return other;
         }
     }
-    return image_credential(alteration->decision->image, change->name, mechanism) != NULL;
+    return NULL;
+}
+
+static bool has_pair(const struct image *image, struct string user)
+{
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512; mechanism++) {
+        const struct credential_image *credential = image_credential(image, user, mechanism);
+
+        if (credential == NULL || !scram_pair_matches(credential->salt, credential->iterations)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Credentials that were made from one password end together: a request that replaces or deletes only one of them
+ * deletes the other, which would keep the old password valid. */
+static void add_deletions_of_pairs(struct alteration *alteration)
+{
+    const size_t requested = alteration->count;
+
+    for (size_t i = 0; i < requested; i++) {
+        const struct change *change = &alteration->changes[i];
+        const int8_t other = change->mechanism == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256;
+
+        if (change->result->error_code == ERROR_NONE && has_pair(alteration->decision->image, change->name) &&
+            find_change(alteration, change, other) == NULL) {
+            add_change(alteration, change->name, other, NULL);
+        }
+    }
+}
+
+/* Whether the user of an accepted change has a credential for this mechanism afterwards. */
+static bool keeps_credential(const struct alteration *alteration, const struct change *change, int8_t mechanism)
+{
+    const struct change *own = find_change(alteration, change, mechanism);
+
+    return own != NULL ? own->wanted != NULL
+                       : image_credential(alteration->decision->image, change->name, mechanism) != NULL;
 }
 
 static void remove_tokens_of_deleted_users(const struct alteration *alteration)
@@ -192,7 +232,7 @@ void user_table_alter(const struct decision *decision, const struct alter_user_s
         return;
     }
     response->results = arena_need(decision->arena, count, sizeof(*response->results));
-    alteration.changes = arena_need(decision->arena, count, sizeof(*alteration.changes));
+    alteration.changes = arena_need(decision->arena, 2 * count, sizeof(*alteration.changes));
     for (int32_t i = 0; i < request->deletions_count; i++) {
         add_change(&alteration, request->deletions[i].name, request->deletions[i].mechanism, NULL);
     }
@@ -200,7 +240,8 @@ void user_table_alter(const struct decision *decision, const struct alter_user_s
         add_change(&alteration, request->upsertions[i].name, request->upsertions[i].mechanism,
                    &request->upsertions[i]);
     }
-    for (size_t i = 0; i < count; i++) {
+    add_deletions_of_pairs(&alteration);
+    for (size_t i = 0; i < alteration.count; i++) {
         if (alteration.changes[i].result->error_code == ERROR_NONE) {
             add_record(decision, &alteration.changes[i]);
         }

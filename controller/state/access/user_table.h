@@ -12,7 +12,8 @@ struct describe_user_scram_credentials_request;
 struct describe_user_scram_credentials_response;
 
 /* AlterUserScramCredentials: returns one result per user. A user's changes are applied either all or not at all. With
- * a user's last credential, the delegation tokens that it owns or has requested are removed. */
+ * a user's last credential, the delegation tokens that it owns or has requested are removed. A change of one
+ * credential of a pair (common/sasl/scram_pair.h) deletes the other, unless the request names both. */
 void user_table_alter(const struct decision *decision, const struct alter_user_scram_credentials_request *request,
                       struct alter_user_scram_credentials_response *response);
 /* DescribeUserScramCredentials. The response points into `image`, which must outlive it. */

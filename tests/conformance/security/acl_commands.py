@@ -234,10 +234,16 @@ def profiles(teams):
 def replaced_password(teams):
     for options, replaced in (('--mechanism SCRAM-SHA-256', False), ('--mechanism SCRAM-SHA-512', False), ('', True)):
         done = teams.run(f'user create rita -o json {options}', text='secret\n')
-        expect('the result', 'rita', json.loads(done.stdout)['user'])
+        expect('the result', ['rita', options.endswith('256')],
+               [json.loads(done.stdout)[name] for name in ('user', 'created')])
         expect('the warning', replaced, 'password was replaced' in done.stderr)
         expect('the warning about the other mechanism', options.endswith('512'),
                'keeps its previous password for SCRAM-SHA-256' in done.stderr)
+    expect_in('a change of one mechanism', 'can no longer use SCRAM-SHA-256',
+              teams.run('user create rita --mechanism SCRAM-SHA-512', text='another\n').stderr)
+    wait_until('the end of the other mechanism', HANG_SECONDS, lambda: [['SCRAM-SHA-512']] == [
+        [each['mechanism'] for each in user['credentials']]
+        for user in teams.json('user ls')['users'] if user['name'] == 'rita'])
 
 
 def quotas(teams):

@@ -15,8 +15,8 @@ struct wish {
 };
 
 /* Decides on deletions and then the others; `response` lives until the next decision. */
-static void alter(struct fixture *fixture, const struct wish *wishes, size_t count,
-                  struct alter_user_scram_credentials_response *response)
+static void alter_salted(struct fixture *fixture, const struct wish *wishes, size_t count, struct bytes salt,
+                         struct alter_user_scram_credentials_response *response)
 {
     static const uint8_t salted[64] = "salted";
     struct alter_user_scram_credentials_request request;
@@ -36,11 +36,17 @@ static void alter(struct fixture *fixture, const struct wish *wishes, size_t cou
                 .name = string_of(wish->name),
                 .mechanism = wish->mechanism,
                 .iterations = wish->iterations,
-                .salt = bytes_of("salt", 4),
+                .salt = salt,
                 .salted_password = bytes_of(salted, wish->mechanism == SASL_SCRAM_SHA_256 ? 32 : 64)};
         }
     }
     user_table_alter(decision, &request, response);
+}
+
+static void alter(struct fixture *fixture, const struct wish *wishes, size_t count,
+                  struct alter_user_scram_credentials_response *response)
+{
+    alter_salted(fixture, wishes, count, bytes_of("salt", 4), response);
 }
 
 static int16_t alter_one(struct fixture *fixture, const char *name, int8_t mechanism, int32_t iterations)
@@ -137,11 +143,74 @@ static void a_repeated_change_is_found_after_another_mechanism(void **state)
     assert_int_equal(image_credential_count(fixture->image), 3);
 }
 
+static const uint8_t OUR_SALT[24] = {0xfe};
+
+/* Gives the user a credential for both mechanisms in one request. */
+static void set_both(struct fixture *fixture, const char *name, struct bytes salt, int32_t iterations)
+{
+    const struct wish both[] = {{name, SASL_SCRAM_SHA_256, iterations}, {name, SASL_SCRAM_SHA_512, iterations}};
+    struct alter_user_scram_credentials_response response;
+
+    alter_salted(fixture, both, ARRAY_COUNT(both), salt, &response);
+    assert_int_equal(response.results[0].error_code, ERROR_NONE);
+    assert_int_equal(fixture->records.count, 2);
+    commit(fixture);
+}
+
+/* Returns how many credentials exist afterwards. */
+static size_t commit_one(struct fixture *fixture, const char *name, int8_t mechanism, int32_t iterations)
+{
+    assert_int_equal(alter_one(fixture, name, mechanism, iterations), ERROR_NONE);
+    commit(fixture);
+    return image_credential_count(fixture->image);
+}
+
+static void credentials_of_one_password_end_together(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct bytes salt = bytes_of(OUR_SALT, sizeof(OUR_SALT));
+
+    for (int8_t named = SASL_SCRAM_SHA_256; named <= (int8_t)SASL_SCRAM_SHA_512; named++) {
+        const int8_t other = named == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256;
+
+        set_both(fixture, "a", salt, 4096);
+        set_both(fixture, "a", salt, 4096);
+        assert_int_equal(alter_one(fixture, "a", named, 1), ERROR_UNACCEPTABLE_CREDENTIAL);
+        assert_int_equal(fixture->records.count, 0);
+        assert_int_equal(commit_one(fixture, "a", named, 4096), 1);
+        assert_null(image_credential(fixture->image, STRING("a"), other));
+        assert_int_equal(commit_one(fixture, "a", other, 4096), 2); /* a tool's second request */
+        assert_int_equal(commit_one(fixture, "a", named, 4096), 2); /* and its next run */
+        set_both(fixture, "a", salt, 4096);
+        assert_int_equal(commit_one(fixture, "a", named, 0), 0);
+    }
+}
+
+static void credentials_of_kafkas_tools_are_independent(void **state)
+{
+    static const uint8_t long_salt[64] = {0xfe};
+    const struct {
+        struct bytes salt;
+        int32_t iterations;
+    } tools[] = {{bytes_of("3k9x0q7w1m5z8c2v6b4n0r7t", 24), 4096},
+                 {bytes_of(long_salt, sizeof(long_salt)), 4096},
+                 {bytes_of(OUR_SALT, sizeof(OUR_SALT)), 8192}};
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(tools); i++) {
+        set_both(fixture, "a", tools[i].salt, tools[i].iterations);
+        assert_int_equal(commit_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), 2);
+        assert_int_equal(commit_one(fixture, "a", SASL_SCRAM_SHA_256, 0), 1);
+    }
+}
+
 int run_user_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(passwords_come_and_go, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(what_is_not_acceptable_is_refused, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(credentials_of_one_password_end_together, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(credentials_of_kafkas_tools_are_independent, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_user_changes_as_a_whole, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_repeated_change_is_found_after_another_mechanism,
                                         fixture_setup, fixture_teardown),
