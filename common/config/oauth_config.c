@@ -84,7 +84,8 @@ static const struct config_definition rows[] = {
     CONFIG_TEXT(KEY("sub.claim.name"), LISTENER, "sub", NULL, "Claim of a token that holds the user name."),
     CONFIG_TEXT(KEY("user.prefix"), LISTENER | CONFIG_FLAG_OWN, NULL, check_prefix,
                 "Text that is put before the user name of each token, such as oauth-, so that no token has the name "
-                "of a user with a password or a certificate. Use the same on every server."),
+                "of a user with a password or a certificate. Use the same on every server. A token with the name of "
+                "a user with a password is refused, unless this is set to the empty text."),
     CONFIG_WORD(KEY("jwt.validator.class"), LISTENER, PACKAGE "DefaultJwtValidator", validators,
                 "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
     CONFIG_WORD("sasl.server.callback.handler.class", LISTENER, "", handlers,
@@ -170,6 +171,7 @@ enum status oauth_config_read(const struct config *config, struct string listene
     const struct string url = value_of(config, listener, KEY("jwks.endpoint.url"))->text;
     const struct string token_path = value_of(config, listener, KEY("jwks.endpoint.token.file"))->text;
     const struct config_value *module = value_of(config, listener, JAAS_KEY);
+    const struct config_entry *prefix = config_of_listener(config, listener, KEY("user.prefix"));
     struct jaas jaas = {0};
     const char *why;
 
@@ -194,6 +196,7 @@ enum status oauth_config_read(const struct config *config, struct string listene
         .backoff_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.ms")),
         .backoff_max_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.max.ms")),
         .outage_max_ns = nanoseconds(config, listener, KEY("jwks.endpoint.outage.max.ms"))};
+    settings->shares_names = prefix->source != CONFIG_SOURCE_DEFAULT && prefix->value.text.size == 0;
     return read_rules(config, listener, &settings->jwt, problem);
 }
 

@@ -9,6 +9,7 @@
 struct oauth_settings {
     struct jwt_rules jwt;
     struct key_source_options keys;
+    bool shares_names; /* as in struct bearer_rules */
 };
 
 /* Whether sasl.enabled.mechanisms of the listener has OAUTHBEARER. */

@@ -33,11 +33,14 @@ struct stored_session stored_session_read(struct string value);
 bool image_find_scram_credential(const void *image, enum sasl_mechanism mechanism, struct string user,
                                  struct scram_credential *credential);
 
+/* Whether the user has a SCRAM credential. `image` may be NULL. */
+bool image_has_user(const struct image *image, struct string user);
+
 /* SASL_SECRET_SIZE bytes, borrowed from the image; NULL if the cluster has none yet. */
 const uint8_t *image_salt_secret(const struct image *image);
 
-/* Differs between two images of one log if a credential or a token was removed, or a token's life shortened, between
- * them. It also changes when a snapshot is loaded. */
+/* Differs between two images of one log if a credential was added or removed, a token removed, or a token's life
+ * shortened between them. It also changes when a snapshot is loaded. */
 int64_t image_revocation_mark(const struct image *image);
 /* The offset of the snapshot that the image descends from; 0: none. It does not know the changes before that. */
 int64_t image_snapshot_offset(const struct image *image);

@@ -50,6 +50,9 @@ void image_put_credential(struct image *image, const struct credential_image *cr
     struct credential_item *item = credential_create(credential);
 
     item->created_after = before != NULL ? before->created_after : image->offset;
+    if (before == NULL) {
+        image->revocation_mark = image->offset + 1; /* an OAuth token loses the name of a new user */
+    }
     ordered_put(&image->credentials, item);
 }
 
@@ -75,6 +78,12 @@ const struct credential_image *image_credential(const struct image *image, struc
         ordered_find(&image->credentials, &(struct credential_image){.user = user, .mechanism = mechanism});
 
     return item != NULL ? &item->image : NULL;
+}
+
+bool image_has_user(const struct image *image, struct string user)
+{
+    return image != NULL && (image_credential(image, user, SASL_SCRAM_SHA_256) != NULL ||
+                             image_credential(image, user, SASL_SCRAM_SHA_512) != NULL);
 }
 
 bool image_find_scram_credential(const void *image, enum sasl_mechanism mechanism, struct string user,

@@ -2,6 +2,7 @@
 #include "common/oauth/bearer.h"
 
 #include "common/env/env.h"
+#include "common/sasl/jaas.h"
 #include "common/sasl/scram.h"
 
 #include <strings.h>
@@ -107,6 +108,16 @@ static bool is_reserved(const struct bearer_rules *rules, struct string subject)
     return string_is(subject, "ANONYMOUS");
 }
 
+static bool is_plain_user(const struct bearer_rules *rules, struct string subject)
+{
+    for (size_t i = 0; i < rules->plain_count; i++) {
+        if (rules->plain[i] != NULL && jaas_find(rules->plain[i], subject) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct jwt_verdict bearer_judge_token(const struct bearer_rules *rules, const struct jwks *keys, struct string token,
                                       int64_t now_ms, struct arena *arena)
 {
@@ -117,6 +128,9 @@ struct jwt_verdict bearer_judge_token(const struct bearer_rules *rules, const st
 
     if (verdict.why == NULL && is_reserved(rules, verdict.subject)) {
         return (struct jwt_verdict){.why = "the token's subject is ANONYMOUS or the name of a cluster member"};
+    }
+    if (verdict.why == NULL && !rules->shares_names && is_plain_user(rules, verdict.subject)) {
+        return (struct jwt_verdict){.why = BEARER_NAME_TAKEN};
     }
     return verdict;
 }

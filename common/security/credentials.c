@@ -25,6 +25,7 @@ struct credentials {
     const struct sasl_rules **rules;
     /* Of our listeners, which own their mappings, and last the user that we present to the controllers. */
     struct membership *members;
+    const struct jaas **plain; /* of our listeners; NULL without SASL */
     size_t listener_count;
     struct issuer *issuers; /* of the listeners that offer OAUTHBEARER */
     size_t issuer_count;
@@ -113,7 +114,10 @@ static const struct bearer_rules *make_bearer_rules(struct credentials *credenti
     *rules = (struct bearer_rules){.jwt = settings.jwt,
                                    .keys = keys_for(credentials, &settings.keys),
                                    .members = credentials->members,
-                                   .member_count = listener_count + 1};
+                                   .member_count = listener_count + 1,
+                                   .plain = credentials->plain,
+                                   .plain_count = listener_count,
+                                   .shares_names = settings.shares_names};
     return rules;
 }
 
@@ -144,6 +148,7 @@ struct credentials *credentials_create(const struct config *config, const uint8_
     credentials->credentials = arena_need(&credentials->arena, count + 1, sizeof(*credentials->credentials));
     credentials->rules = arena_need(&credentials->arena, count, sizeof(void *));
     credentials->members = arena_need(&credentials->arena, count + 1, sizeof(*credentials->members));
+    credentials->plain = arena_need(&credentials->arena, count, sizeof(void *));
     credentials->issuers = arena_need(&credentials->arena, count + 1, sizeof(*credentials->issuers));
     for (size_t i = 0; i < count; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
@@ -155,6 +160,7 @@ struct credentials *credentials_create(const struct config *config, const uint8_
                 login->rules.bearer = make_bearer_rules(credentials, config, listeners[i].name, count);
             }
             credentials->rules[i] = &login->rules;
+            credentials->plain[i] = &login->plain;
         }
         credentials->members[i] = make_members(config, &listeners[i], credentials->rules[i]);
         credentials->members[i].mapping = tls_config_principal_rules(config, &listeners[i]);

@@ -1,6 +1,7 @@
 /* See peer_login.h. */
 #include "controller/machine/peer_login.h"
 
+#include "common/metadata/logins.h"
 #include "common/metadata/replay.h"
 #include "common/sasl/client.h"
 #include "common/sasl/membership.h"
@@ -36,8 +37,7 @@ static bool is_stored_user(const struct machine *machine, const struct quorum_st
             replayed = image_visit_records(image, &header, entry, replay_credential);
         }
     }
-    const bool stored = image_credential(image, name, SASL_SCRAM_SHA_256) != NULL ||
-                        image_credential(image, name, SASL_SCRAM_SHA_512) != NULL;
+    const bool stored = image_has_user(image, name);
 
     image_unref(image);
     return stored;

@@ -52,7 +52,8 @@ def start(directory, key):
     words = ['up', '--port', str(cluster_port()), '--nodes', '1', '--controllers', '3', '-X',
              '@' + credentials]
     # Of a repeated key, the last value counts.
-    for setting in ('super.users=User:nobody', *access_groups.settings(key), 'super.users=User:super'):
+    for setting in ('super.users=User:nobody', *access_groups.settings(key), 'super.users=User:super',
+                    'sasl.oauthbearer.user.prefix='):  # tokens have the names of PLAIN users
         words += ['--set', setting, '--set-controller', setting]
     cluster.dev(*words, *(word for setting in NODE_SETTINGS for word in ('--set', setting)))
     controllers = cluster.controllers.split(',')

@@ -199,6 +199,20 @@ def session_ends_with_its_token(cluster):
         expect_closed('after the challenge', describe_cluster, connection)
 
 
+def a_token_cannot_have_the_name_of_a_user(cluster):
+    bearer, password = cluster.issuer.token(subject='carol'), cluster.token_file + '.password'
+    write(password, 'secret\n')
+    with Connection(cluster.bootstrap) as carol, Connection(cluster.bootstrap) as dave:
+        present(carol, bearer)
+        present(dave, cluster.issuer.token(subject='dave'))
+        expect('while there is no such user', 0, describe_cluster(carol)['error_code'])
+        cluster.as_member('-b', cluster.bootstrap, 'user', 'create', 'carol', '--password-file', password)
+        wait_until('the revocation', HANG_SECONDS, lambda: 'session_revoked' in read(f'{cluster.directory}/node-1.log'))
+        expect_closed('the connection from before', describe_cluster, carol)
+        expect('another token', 0, describe_cluster(dave)['error_code'])
+    expect('the name of a user', False, is_accepted(cluster.bootstrap, bearer))
+
+
 def the_http_api_takes_tokens(cluster):
     issuer, anonymous = cluster.issuer, Api(cluster.api_port)
     api = cluster.api(issuer.token(subject='web'))
@@ -390,6 +404,7 @@ def run(suite):
             suite.test(f'{name} re-authenticates', client_reauthenticates, cluster, name, find)
         suite.test('the command uses a token file', command_uses_a_token_file, cluster)
         suite.test('a session ends with its token', session_ends_with_its_token, cluster)
+        suite.test('a token cannot have the name of a user', a_token_cannot_have_the_name_of_a_user, cluster)
         suite.test('the HTTP API takes tokens', the_http_api_takes_tokens, cluster)
         suite.test('keys rotate', keys_rotate, cluster, directory)
         suite.test('no token is logged', no_token_is_logged, cluster)

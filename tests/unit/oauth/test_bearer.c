@@ -10,6 +10,7 @@
 #include "common/env/env.h"
 #include "common/oauth/bearer.h"
 #include "common/sasl/client.h"
+#include "common/sasl/jaas.h"
 #include "tests/unit/oauth/issuer.h"
 
 #include <openssl/ec.h>
@@ -201,6 +202,24 @@ static void a_prefix_separates_the_names_of_tokens(void **state)
     expect("a member", bearer_judge_token(&prefixed, keys, string_of(token), NOW_MS, &arena).why, "cluster member");
 }
 
+static void the_name_of_a_plain_user_is_refused(void **state)
+{
+    struct jaas_user user = {STRING("alice"), STRING("secret")};
+    const struct jaas *const plain[] = {NULL, &(struct jaas){.users = &user, .user_count = 1}};
+    const struct string token = string_of(sign(HEADER, CLAIMS("")));
+    struct bearer_rules own = rules;
+
+    (void)state;
+    own.plain = plain;
+    own.plain_count = ARRAY_COUNT(plain);
+    expect("taken", bearer_judge_token(&own, keys, token, NOW_MS, &arena).why, "user with a password");
+    own.jwt.prefix = STRING("oauth-");
+    expect("prefixed", bearer_judge_token(&own, keys, token, NOW_MS, &arena).why, NULL);
+    own.jwt.prefix = STRING("");
+    own.shares_names = true;
+    expect("shared", bearer_judge_token(&own, keys, token, NOW_MS, &arena).why, NULL);
+}
+
 static void groups_are_complete_or_the_token_is_refused(void **state)
 {
     /* The claim's name, the token's claims, and its groups. NULL: it is refused. */
@@ -334,6 +353,7 @@ int main(void)
         cmocka_unit_test(headers_and_signatures_are_checked),
         cmocka_unit_test(messages_follow_the_grammar),
         cmocka_unit_test(a_prefix_separates_the_names_of_tokens),
+        cmocka_unit_test(the_name_of_a_plain_user_is_refused),
         cmocka_unit_test(groups_are_complete_or_the_token_is_refused),
         cmocka_unit_test(unfit_keys_are_skipped),
         cmocka_unit_test(numbers_of_keys_may_be_in_standard_base64),

@@ -68,6 +68,27 @@ static void kafka_keys_apply_by_listener(void **state)
     config_destroy(config);
 }
 
+static void only_an_explicitly_empty_prefix_shares_names(void **state)
+{
+    static const uint8_t secret[SASL_SECRET_SIZE] = {0};
+    struct config *config = config_of(COMPLETE "listener.name.c.sasl.oauthbearer.user.prefix=\n"
+                                      "listener.name.c.plain.sasl.jaas.config=" SECURITY
+                                      "plain.PlainLoginModule required user_ana=\"p\";\n");
+
+    (void)state;
+    assert_non_null(config);
+    struct credentials *credentials = credentials_create(config, secret);
+    const struct sasl_rules *const *rules = credentials_rules(credentials);
+
+    assert_false(rules[1]->bearer->shares_names);
+    assert_true(rules[2]->bearer->shares_names);
+    /* A listener knows the PLAIN users of those after it. */
+    assert_int_equal(rules[1]->bearer->plain_count, 3);
+    assert_non_null(jaas_find(rules[1]->bearer->plain[2], STRING("ana")));
+    credentials_destroy(credentials);
+    config_destroy(config);
+}
+
 static void incomplete_or_unsafe_settings_are_refused(void **state)
 {
     static const char *const rows[][2] = {
@@ -139,6 +160,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kafka_keys_apply_by_listener),
+        cmocka_unit_test(only_an_explicitly_empty_prefix_shares_names),
         cmocka_unit_test(incomplete_or_unsafe_settings_are_refused),
         cmocka_unit_test(the_http_listener_follows_the_controllers_unless_it_is_set),
     };

@@ -19,7 +19,8 @@ struct rpc_login_session {
     struct scram_key stored_key;   /* of the credential at that time */
     struct env_timer expiry;       /* of the token */
     bool by_token;
-    bool by_oauth; /* `name` is the claim of the groups */
+    bool by_oauth;     /* `name` is the claim of the groups */
+    bool shares_names; /* with `by_oauth`: a SCRAM user may have the same name */
 };
 
 static const struct image *image_of(const struct rpc_server *server)
@@ -110,6 +111,9 @@ static void check(void *context)
     if (session->by_oauth) {
         if (!string_equal(session->name, image_groups_claim(image_of(server)))) {
             close_revoked(connection, GROUPS_CLAIM_KEY " has changed");
+        } else if (!session->shares_names &&
+                   image_has_user(image_of(server), token_principal_name(connection->principal))) {
+            close_revoked(connection, "a user with a password has got the name of the OAuth token");
         }
         return;
     }
@@ -182,12 +186,13 @@ void rpc_login_session_begin(struct rpc_request *request, const struct sasl_serv
     check(connection);
 }
 
-void rpc_login_session_watch_claim(struct rpc_connection *connection, struct string claim)
+void rpc_login_session_watch_oauth(struct rpc_connection *connection, struct string claim, bool shares_names)
 {
     struct rpc_login_session *session = memory_alloc(sizeof(*session) + claim.size);
 
-    *session =
-        (struct rpc_login_session){.name = {memcpy(session + 1, claim.data, claim.size), claim.size}, .by_oauth = true};
+    *session = (struct rpc_login_session){.name = {memcpy(session + 1, claim.data, claim.size), claim.size},
+                                          .by_oauth = true,
+                                          .shares_names = shares_names};
     env_timer_init(&session->expiry, check, connection);
     connection->login_session = session;
     check(connection);

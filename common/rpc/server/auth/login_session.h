@@ -22,8 +22,9 @@ bool rpc_login_is_current(const struct rpc_request *request, const struct sasl_s
 /* Begins the session of a successful and current exchange, after rpc_request_sign_in. It replaces an earlier one. */
 void rpc_login_session_begin(struct rpc_request *request, const struct sasl_server *exchange);
 /* After that, for an OAuth token whose groups were read from `claim`: the session ends when the cluster names another
- * claim, so that no connection escapes the denial of a group. */
-void rpc_login_session_watch_claim(struct rpc_connection *connection, struct string claim);
+ * claim, so that no connection escapes the denial of a group. Unless the listener `shares_names`, it also ends when a
+ * SCRAM user gets the token's name. */
+void rpc_login_session_watch_oauth(struct rpc_connection *connection, struct string claim, bool shares_names);
 /* Closes the connection if it has a session that the server's image no longer supports. */
 void rpc_login_session_check(struct rpc_connection *connection);
 /* Does nothing if the connection has no such session. */

@@ -11,6 +11,7 @@
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/auth/login_session.h"
 #include "common/rpc/server/connection.h"
+#include "common/security/token_user.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 
@@ -257,7 +258,8 @@ static void succeed(struct rpc_request *request, struct string user, uint64_t va
     rpc_login_session_begin(request, &login->exchange);
     rpc_groups_replace(request->connection, login->bearer.verdict.groups);
     if (login->mechanism == SASL_OAUTHBEARER) {
-        rpc_login_session_watch_claim(request->connection, image_groups_claim(login->image));
+        rpc_login_session_watch_oauth(request->connection, image_groups_claim(login->image),
+                                      login->rules->bearer->shares_names);
     }
     rpc_audit_login(request, sasl_mechanism_name(login->mechanism), login->bearer.verdict.groups);
     end_exchange(login);
@@ -362,7 +364,7 @@ static void verify_token(struct rpc_request *request)
 
     login->bearer.had_keys = keys != NULL;
     login->bearer.verdict = bearer_judge(rules, keys, body->auth_bytes, login->bearer.now_ms, &request->arena);
-    jwt_read_groups(&login->bearer.verdict, image_groups_claim(login->image), &request->arena);
+    token_user_complete(&login->bearer.verdict, rules, login->image, &request->arena);
     jwks_unref(keys);
     rpc_request_run_on(request, request->env, token_judged);
 }
