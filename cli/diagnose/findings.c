@@ -341,7 +341,8 @@ static void judge_token_prefix(struct findings *findings, const struct setup_lis
     if (listener->unprefixed_tokens) {
         findings_add(findings, SEVERITY_WARNING, "oauth_prefix",
                      "set sasl.oauthbearer.user.prefix in every server's file, as docs/oauth.md describes",
-                     "on listener %.*s, an OAuth token has the rights of any user of the same name, even a super user",
+                     "on listener %.*s, OAuth tokens have no prefix, so one can get the rights of a user with a "
+                     "certificate, or also of a user with a password if the prefix is set to the empty text",
                      STRING_ARGS(listener->name));
     }
 }

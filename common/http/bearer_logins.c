@@ -6,6 +6,7 @@
 #include "common/base/memory.h"
 #include "common/oauth/key_source.h"
 #include "common/sasl/membership.h"
+#include "common/security/token_user.h"
 #include "common/trace/trace.h"
 
 #include <stdatomic.h>
@@ -97,7 +98,7 @@ struct string bearer_logins_token(const struct bearer_logins *logins, const stru
 }
 
 struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struct http_request *request,
-                                       struct string token, struct string groups_claim, bool begins_session,
+                                       struct string token, const struct image *image, bool begins_session,
                                        struct arena *arena)
 {
     const char *address = request->address;
@@ -113,7 +114,7 @@ struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struc
         return verdict;
     }
     verdict.unknown_key = false;
-    jwt_read_groups(&verdict, groups_claim, arena);
+    token_user_complete(&verdict, logins->rules, image, arena);
     if (verdict.why != NULL) {
         trace_info("login_failed", T_TEXT("peer", address), T_TEXT("mechanism", BEARER_MECHANISM));
         trace_info("bearer_token_refused", T_TEXT("peer", address), T_TEXT("why", verdict.why));

@@ -13,6 +13,7 @@
 
 struct audit_log;
 struct bearer_logins;
+struct image;
 
 /* Borrows all. `env` is the loop of the rules' key source. `audit` may be NULL. */
 struct bearer_logins *bearer_logins_create(const struct bearer_rules *rules, struct env *env, struct audit_log *audit);
@@ -25,7 +26,7 @@ struct string bearer_logins_token(const struct bearer_logins *logins, const stru
  * until the key set has been loaded again, for about 10 seconds at most; `unknown_key` stays set only if that has not
  * happened. A login is audited if it begins a session, or if the token is new from this address. */
 struct jwt_verdict bearer_logins_check(struct bearer_logins *logins, const struct http_request *request,
-                                       struct string token, struct string groups_claim, bool begins_session,
+                                       struct string token, const struct image *image, bool begins_session,
                                        struct arena *arena);
 
 #endif

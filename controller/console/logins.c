@@ -143,9 +143,8 @@ static struct string check_password(struct logins *logins, struct request *reque
 static struct jwt_verdict check_token(struct logins *logins, struct request *request, struct string token,
                                       bool begins_session)
 {
-    const struct string claim = image_groups_claim(request->loop.image);
     const struct jwt_verdict verdict =
-        bearer_logins_check(logins->bearer, request->http, token, claim, begins_session, request->arena);
+        bearer_logins_check(logins->bearer, request->http, token, request->loop.image, begins_session, request->arena);
 
     if (verdict.unknown_key) {
         (void)request_fail(request, 503, "UNAVAILABLE", "This controller " BEARER_KEY_MISSING);

@@ -1,10 +1,11 @@
 /* SCRAM users. */
 #include "common/runtime/runtime.h"
+#include "common/sasl/scram_pair.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
 #include "wire/alter_user_scram_credentials.h"
 
-#define SALT_SIZE 24
+#define CREDENTIALS_MAX 2
 
 OUTCOME_OF_FIRST(user_outcome, alter_user_scram_credentials_response, results)
 
@@ -27,7 +28,7 @@ void list_users(struct request *request)
     respond_list(request, table, STRING_NULL);
 }
 
-/* A request may name a user only once, so each mechanism takes one. */
+/* One request names both mechanisms, because the controller answers a change of one by deleting the other. */
 static void change_user(struct request *request, const struct alter_user_scram_credentials_request *body)
 {
     (void)request_change(request, &(struct api_call){API_ALTER_USER_SCRAM_CREDENTIALS, 0, true, body, user_outcome},
@@ -38,42 +39,47 @@ void set_user(struct request *request)
 {
     const struct string name = body_text(request, "name", TEXT_MAX, REQUIRED);
     const struct string password = body_text(request, "password", TEXT_MAX, REQUIRED);
+    struct alter_user_scram_credentials_request_upsertions upsertions[CREDENTIALS_MAX];
+    uint8_t salts[CREDENTIALS_MAX][SCRAM_PAIR_SALT_SIZE];
+    struct scram_key salted[CREDENTIALS_MAX];
 
-    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512 && !request->failed; mechanism++) {
-        uint8_t salt[SALT_SIZE];
-        struct scram_key salted;
-        struct alter_user_scram_credentials_request_upsertions upsertion = {
-            .name = name,
-            .mechanism = mechanism,
-            .iterations = SCRAM_ITERATIONS_MIN,
-            .salt = {salt, sizeof(salt)},
-            .salted_password = {salted.data, scram_key_size((enum sasl_mechanism)mechanism)}};
-
-        runtime_fill_random(salt, sizeof(salt));
-        scram_salt_password((enum sasl_mechanism)mechanism, bytes_of_string(password), upsertion.salt,
-                            upsertion.iterations, &salted);
-        change_user(request,
-                    &(struct alter_user_scram_credentials_request){.upsertions = &upsertion, .upsertions_count = 1});
-        scram_cleanse(&salted, sizeof(salted));
+    if (request->failed) {
+        return;
     }
+    runtime_fill_random(salts, sizeof(salts));
+    for (int i = 0; i < CREDENTIALS_MAX; i++) {
+        const enum sasl_mechanism mechanism = i == 0 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
+
+        upsertions[i] = (struct alter_user_scram_credentials_request_upsertions){
+            .name = name,
+            .mechanism = (int8_t)mechanism,
+            .iterations = SCRAM_PAIR_ITERATIONS,
+            .salt = {salts[i], sizeof(salts[i])},
+            .salted_password = {salted[i].data, scram_key_size(mechanism)}};
+        scram_salt_password(mechanism, bytes_of_string(password), upsertions[i].salt, SCRAM_PAIR_ITERATIONS,
+                            &salted[i]);
+    }
+    change_user(request, &(struct alter_user_scram_credentials_request){.upsertions = upsertions,
+                                                                        .upsertions_count = CREDENTIALS_MAX});
+    scram_cleanse(salted, sizeof(salted));
     respond_done(request);
 }
 
 void delete_user(struct request *request)
 {
     const struct string name = query_text(request, "name", TEXT_MAX, REQUIRED);
-    const struct image *image = request->loop.image;
-    bool asked = false;
+    struct alter_user_scram_credentials_request_deletions deletions[CREDENTIALS_MAX];
+    int32_t count = 0;
 
-    /* The controller is asked at least once: it checks the right before it says that there is no such user. */
+    /* The controller is asked in any case: it checks the right before it says that there is no such user. */
     for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512; mechanism++) {
-        struct alter_user_scram_credentials_request_deletions deletion = {.name = name, .mechanism = mechanism};
-
-        if (image_credential(image, name, mechanism) != NULL || (mechanism == SASL_SCRAM_SHA_512 && !asked)) {
-            change_user(request,
-                        &(struct alter_user_scram_credentials_request){.deletions = &deletion, .deletions_count = 1});
-            asked = true;
+        if (image_credential(request->loop.image, name, mechanism) != NULL ||
+            (mechanism == SASL_SCRAM_SHA_512 && count == 0)) {
+            deletions[count++] =
+                (struct alter_user_scram_credentials_request_deletions){.name = name, .mechanism = mechanism};
         }
     }
+    change_user(request,
+                &(struct alter_user_scram_credentials_request){.deletions = deletions, .deletions_count = count});
     respond_done(request);
 }

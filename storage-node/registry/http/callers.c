@@ -128,8 +128,7 @@ bool registry_callers_identify(struct registry_callers *callers, struct http_cal
         return false;
     }
     if (token.data != NULL) {
-        user = bearer_logins_check(callers->bearer, call->request, token, image_groups_claim(call->image), false,
-                                   &call->arena);
+        user = bearer_logins_check(callers->bearer, call->request, token, call->image, false, &call->arena);
     }
     if (user.unknown_key) {
         return caller_refuse(call, REGISTRY_UNAVAILABLE, "This node " BEARER_KEY_MISSING);

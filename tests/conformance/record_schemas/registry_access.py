@@ -59,7 +59,8 @@ class Secured(RegistryCluster):
         self.launch(3, '--secure', '--set=group.initial.rebalance.delay.ms=0', *oauth)
         self.restart_with(1, f'audit.log.file={self.home}/audit')
         self.run('config', 'set', 'cluster', access_groups.CLAIM_KEY + '=groups')
-        self.run('acl', 'add', 'Group:sales', 'Write', 'topic:orders')
+        for principal in ('Group:sales', 'tom'):
+            self.run('acl', 'add', principal, 'Write', 'topic:orders')
         for operation in OPERATIONS:
             self.add_user(operation, f'{operation} topic:orders')
         self.run('topic', 'create', 'orders', '-p', '1')
@@ -119,9 +120,10 @@ class Secured(RegistryCluster):
         self.client(1, 'Write').check(('POST /subjects/orders-New/versions', record(id=900), Error(40301, 'cluster')))
 
     def tokens_and_their_groups(self):
-        for claims, expected in (({'subject': 'Write'}, {'id': 1}), ({'groups': ['sales']}, {'id': 1}),
-                                 ({'groups': ['other']}, DENIED), ({'subject': 'Write', 'seconds': -600}, Error(40101)),
-                                 ({'subject': 'Write', 'aud': 'another'}, Error(40101))):
+        for claims, expected in (({'subject': 'tom'}, {'id': 1}), ({'groups': ['sales']}, {'id': 1}),
+                                 ({'groups': ['other']}, DENIED), ({'subject': 'tom', 'seconds': -600}, Error(40101)),
+                                 ({'subject': 'tom', 'aud': 'another'}, Error(40101)),
+                                 ({'subject': 'Write'}, Error(40101, 'user with a password'))):
             api = self.client(token=token(self.key, **claims))
             api.check(('POST /subjects/orders-value/versions', ORDER, expected))
 
@@ -336,7 +338,7 @@ class Secured(RegistryCluster):
         self.run('acl', 'add', 'oauth-ana', 'Describe', 'topic:orders')
         await_equal('the prefixed name', 200, lambda: self.client(3, token=token(self.key, subject='ana')).status(read))
         for node, expected in ((1, {'id': 1}), (3, DENIED)):
-            self.client(node, token=token(self.key, subject='client')).check((read, expected))
+            self.client(node, token=token(self.key, subject='tom')).check((read, expected))
         expect('the warnings of doctor', ['node 1', 'node 2'], self.servers_without_prefix())
         expect_in('the refusal', "each node's file",
                   self.refusal('config', 'set', 'cluster', 'sasl.oauthbearer.user.prefix=oauth-'))
@@ -369,12 +371,12 @@ class Secured(RegistryCluster):
                       'listener.name.http.ssl.client.auth=requested',
                       *(each for each in access_groups.settings(self.key) if each.startswith('sasl.oauthbearer.')))
         expect('the warnings of doctor', ['controller 101', 'node 1', 'node 2'], self.servers_without_prefix())
-        bearer = {'token': token(self.key, subject='client', seconds=3600)}
+        bearer = {'token': token(self.key, subject='tom', seconds=3600)}
         cookies = [log_in(api, bearer), log_in(api, {'user': 'Describe', 'password': PASSWORD})]
-        expect('the users without a prefix', ['client', 'Describe'], users(api))
+        expect('the users without a prefix', ['tom', 'Describe'], users(api))
         api = console('sasl.oauthbearer.user.prefix=oauth-')
         cookies.append(log_in(api, bearer))
-        expect('the users with a prefix', [None, 'Describe', 'oauth-client'], users(api))
+        expect('the users with a prefix', [None, 'Describe', 'oauth-tom'], users(api))
 
     def a_setting_requires_alter(self):
         add = 'POST /subjects/orders-value/versions'

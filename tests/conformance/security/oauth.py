@@ -202,6 +202,11 @@ def session_ends_with_its_token(cluster):
 def a_token_cannot_have_the_name_of_a_user(cluster):
     bearer, password = cluster.issuer.token(subject='carol'), cluster.token_file + '.password'
     write(password, 'secret\n')
+    wait_until('the key set', HANG_SECONDS, lambda: cluster.api(bearer).ask('GET', '/session')[0] == 200)
+    headers = Api(cluster.api_port).raw('POST', '/api/v1/session', json.dumps({'token': bearer}),
+                                        {'Content-Type': 'application/json'})[1]
+    browser = Api(cluster.api_port, Cookie=headers['Set-Cookie'].split(';')[0])
+    expect('the session', 'carol', browser.get('/session')['user'])
     with Connection(cluster.bootstrap) as carol, Connection(cluster.bootstrap) as dave:
         present(carol, bearer)
         present(dave, cluster.issuer.token(subject='dave'))
@@ -211,6 +216,9 @@ def a_token_cannot_have_the_name_of_a_user(cluster):
         expect_closed('the connection from before', describe_cluster, carol)
         expect('another token', 0, describe_cluster(dave)['error_code'])
     expect('the name of a user', False, is_accepted(cluster.bootstrap, bearer))
+    expect_in('the API', 'user with a password', cluster.api(bearer).refuses(401, 'LOGIN_FAILED', 'GET', '/topics'))
+    Api(cluster.api_port).refuses(401, 'LOGIN_FAILED', 'POST', '/session', {'token': bearer})
+    expect('the session from before', 401, browser.ask('GET', '/topics')[0])
 
 
 def the_http_api_takes_tokens(cluster):
