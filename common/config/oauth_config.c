@@ -3,12 +3,11 @@
 
 #include "common/base/url.h"
 #include "common/config/monitoring_config.h"
+#include "common/config/sasl_config.h"
 #include "common/config/server_config.h"
-#include "common/sasl/jaas.h"
 
 #define LISTENER CONFIG_FLAG_LISTENER
 #define KEY(name) "sasl.oauthbearer." name
-#define JAAS_KEY "oauthbearer.sasl.jaas.config"
 #define PACKAGE "org.apache.kafka.common.security.oauthbearer."
 #define PREFIX_MAX 64
 #define YEAR_MS INT64_C(31536000000)
@@ -90,7 +89,7 @@ static const struct config_definition rows[] = {
                 "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
     CONFIG_WORD("sasl.server.callback.handler.class", LISTENER, "", handlers,
                 "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
-    CONFIG_PASSWORD(JAAS_KEY, LISTENER,
+    CONFIG_PASSWORD("oauthbearer.sasl.jaas.config", LISTENER,
                     "Optional OAuthBearerLoginModule entry. Its option ssl.truststore.location names a PEM file with "
                     "the CA certificates for an https key set URL, instead of the system's."),
 };
@@ -170,10 +169,8 @@ enum status oauth_config_read(const struct config *config, struct string listene
 {
     const struct string url = value_of(config, listener, KEY("jwks.endpoint.url"))->text;
     const struct string token_path = value_of(config, listener, KEY("jwks.endpoint.token.file"))->text;
-    const struct config_value *module = value_of(config, listener, JAAS_KEY);
     const struct config_entry *prefix = config_of_listener(config, listener, KEY("user.prefix"));
-    struct jaas jaas = {0};
-    const char *why;
+    struct jaas jaas;
 
     if (url.size == 0) {
         return config_invalid(problem, KEY("jwks.endpoint.url (listener %.*s): required for OAUTHBEARER"),
@@ -183,8 +180,8 @@ enum status oauth_config_read(const struct config *config, struct string listene
         return config_invalid(problem, KEY("jwks.endpoint.token.file (listener %.*s): the key set's URL must be https"),
                               STRING_ARGS(listener));
     }
-    if (!module->null && jaas_read(module->text, arena, &jaas, &why) != STATUS_OK) {
-        return config_invalid(problem, JAAS_KEY " (listener %.*s): the value %s", STRING_ARGS(listener), why);
+    if (sasl_config_jaas(config, listener, SASL_OAUTHBEARER, arena, &jaas, problem) != STATUS_OK) {
+        return STATUS_INVALID;
     }
     settings->keys = (struct key_source_options){
         .listener = listener,

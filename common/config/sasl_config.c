@@ -8,8 +8,8 @@
 #define JAAS_KEY "sasl.jaas.config"
 
 /* The prefixed keys, by mechanism. */
-static const char *const jaas_keys[SASL_MECHANISMS] = {"plain." JAAS_KEY, "scram-sha-256." JAAS_KEY,
-                                                       "scram-sha-512." JAAS_KEY};
+static const char *const jaas_keys[SASL_ALL_MECHANISMS] = {"plain." JAAS_KEY, "scram-sha-256." JAAS_KEY,
+                                                           "scram-sha-512." JAAS_KEY, "oauthbearer." JAAS_KEY};
 
 /* The text for this mechanism, or for any; an entry with a null value if there is none. */
 static const struct config_entry *jaas_entry(const struct config *config, struct string listener,
@@ -20,8 +20,7 @@ static const struct config_entry *jaas_entry(const struct config *config, struct
     return entry->value.null ? config_of_listener(config, listener, JAAS_KEY) : entry;
 }
 
-/* Leaves *jaas without users and names if there is no text. */
-static enum status read_jaas(const struct config *config, struct string listener, enum sasl_mechanism mechanism,
+enum status sasl_config_jaas(const struct config *config, struct string listener, enum sasl_mechanism mechanism,
                              struct arena *arena, struct jaas *jaas, struct config_problem *problem)
 {
     const struct config_entry *entry = jaas_entry(config, listener, mechanism);
@@ -52,7 +51,7 @@ enum status sasl_config_read(const struct config *config, struct string listener
 {
     const enum sasl_mechanism mechanism = mechanism_of(config, listener);
     struct jaas jaas;
-    enum status status = read_jaas(config, listener, mechanism, arena, &jaas, problem);
+    enum status status = sasl_config_jaas(config, listener, mechanism, arena, &jaas, problem);
 
     *login = (struct sasl_listener){.name = listener, .identity = {.mechanism = mechanism}};
     if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.data != NULL) {
@@ -61,7 +60,7 @@ enum status sasl_config_read(const struct config *config, struct string listener
         login->identity.alternate = config_of_listener(config, listener, "sasl.member.alternate.password")->value.text;
         login->identity.cache = arena_need(arena, 1, sizeof(*login->identity.cache));
     }
-    return status == STATUS_OK ? read_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
+    return status == STATUS_OK ? sasl_config_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
 }
 
 /* Nodes and controllers need credentials to authenticate to each other. */

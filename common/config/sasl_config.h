@@ -14,6 +14,11 @@ struct sasl_listener {
     struct sasl_rules rules;
 };
 
+/* Reads the listener's JAAS text for this mechanism, or else its general one. Without either, *jaas is empty. The
+ * strings lie in `arena` or in `config`. STATUS_INVALID, with `problem` set, if the text is malformed. */
+MUST_USE enum status sasl_config_jaas(const struct config *config, struct string listener,
+                                      enum sasl_mechanism mechanism, struct arena *arena, struct jaas *jaas,
+                                      struct config_problem *problem);
 /* Fills `name`, `identity` and `plain` of `*login` and clears the rest. The strings lie in `arena` or in `config`.
  * STATUS_INVALID, with `problem` set, if a JAAS text is malformed. */
 MUST_USE enum status sasl_config_read(const struct config *config, struct string listener, struct arena *arena,

@@ -8,6 +8,7 @@
 
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
+#include "common/config/oauth_config.h"
 #include "common/oauth/bearer.h"
 #include "common/security/credentials.h"
 #include "tests/unit/config/support.h"
@@ -65,6 +66,24 @@ static void kafka_keys_apply_by_listener(void **state)
     /* The user for the controllers is reserved although none of the node's listeners knows it. */
     assert_true(membership_names(&rules[1]->bearer->members[rules[1]->bearer->member_count - 1], STRING("m")));
     credentials_destroy(credentials);
+    config_destroy(config);
+}
+
+static void the_module_may_stand_among_those_of_other_mechanisms(void **state)
+{
+    struct config *config = config_of(COMPLETE "listener.name.b.sasl.jaas.config=" SECURITY
+                                      "scram.ScramLoginModule required; " SECURITY
+                                      "oauthbearer.OAuthBearerLoginModule required ssl.truststore.location=\"/ca\";\n");
+    struct oauth_settings settings;
+    struct config_problem why;
+    struct arena arena;
+
+    (void)state;
+    assert_non_null(config);
+    arena_init(&arena, SIZE_MAX / 2);
+    assert_int_equal(oauth_config_read(config, STRING("B"), &arena, &settings, &why), STATUS_OK);
+    assert_string_equal(settings.keys.authorities, "/ca");
+    arena_deinit(&arena);
     config_destroy(config);
 }
 
@@ -160,6 +179,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kafka_keys_apply_by_listener),
+        cmocka_unit_test(the_module_may_stand_among_those_of_other_mechanisms),
         cmocka_unit_test(only_an_explicitly_empty_prefix_shares_names),
         cmocka_unit_test(incomplete_or_unsafe_settings_are_refused),
         cmocka_unit_test(the_http_listener_follows_the_controllers_unless_it_is_set),
