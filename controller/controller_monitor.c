@@ -207,6 +207,13 @@ static const struct image *monitor_image(void *context)
     return monitor->last->quorum.has_caught_up ? monitor->last->image : NULL;
 }
 
+static const struct image *monitor_written_image(void *context)
+{
+    const struct controller_monitor *monitor = context;
+
+    return monitor->last->image;
+}
+
 /* Runs on the controller's loop. */
 static void console_look(void *context, struct loop_view *view)
 {
@@ -227,8 +234,10 @@ static void console_look(void *context, struct loop_view *view)
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
                                                     const struct config *config, uint64_t console_descriptors)
 {
-    static const struct monitor_pages pages = {
-        .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
+    static const struct monitor_pages pages = {.health = controller_health,
+                                               .metrics = controller_metrics,
+                                               .image = monitor_image,
+                                               .written_image = monitor_written_image};
     struct machine *machine = controller_machine(controller);
     struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
                                     controller_audit(controller), NULL, MONITOR_SPARE_PORT_CONTROLLER,

@@ -21,7 +21,7 @@ static const char *const member_suffixes[] = {".properties", ".log", ".pid"};
 
 bool dev_make_directory(const char *path)
 {
-    if (mkdir(path, 0755) == 0 || errno == EEXIST) {
+    if (mkdir(path, 0750) == 0 || errno == EEXIST) {
         return true;
     }
     cli_error("cannot create the directory %s: %s", path, strerror(errno));
@@ -52,7 +52,7 @@ bool dev_write_text(const char *path, const struct buffer *text, bool secret)
     if (lstat(path, &existing) == 0 && S_ISREG(existing.st_mode)) {
         return cli_replace_file(path, buffer_bytes(text), existing.st_mode & 0777);
     }
-    const int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, secret ? 0600 : 0666);
+    const int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, secret ? 0600 : 0640);
     FILE *file = descriptor >= 0 ? fdopen(descriptor, "w") : NULL;
 
     if (file != NULL && fwrite(text->data, 1, text->size, file) == text->size) {

@@ -117,7 +117,7 @@ bool process_wait(struct process_id id, uint32_t timeout_ms)
 /* In the new process: becomes the program, or reports errno through `report`. */
 NO_RETURN static void process_become(const char *path, char *const *argv, const char *log, int report)
 {
-    const int out = open(log, O_WRONLY | O_CREAT | O_APPEND, 0644);
+    const int out = open(log, O_WRONLY | O_CREAT | O_APPEND, 0640);
     const int in = open("/dev/null", O_RDONLY);
     sigset_t none;
 

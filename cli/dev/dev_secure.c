@@ -105,6 +105,10 @@ void dev_secure_member_lines(const struct dev_cluster *cluster, struct string ex
     if (properties_find(extra, "sasl.enabled.mechanisms").data == NULL) {
         buffer_append_format(out, "sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,PLAIN\n");
     }
+    /* Other accounts of the machine can reach loopback. */
+    if (properties_find(extra, "http.authentication").data == NULL) {
+        buffer_append_format(out, "http.authentication=basic\n");
+    }
     buffer_append_format(out,
                          "listener.security.protocol.map=CONTROLLER:SASL_SSL,SASL_SSL:SASL_SSL\n"
                          "ssl.keystore.location=%s/tls/server.pem\nssl.truststore.location=%s/tls/authority.pem\n"

@@ -150,7 +150,7 @@ static const struct rule {
                        "finish any upgrade: millrace upgrade"},
     [NO_HTTP] = {"metrics", "there is no HTTP listener", "set http.port to a free port"},
     [HTTP_LOOPBACK] = {"metrics", "metrics are served on loopback only",
-                       "set http.host=0.0.0.0, http.ssl.enable=true and http.authentication=basic"},
+                       "set http.host=0.0.0.0 and http.metrics.password"},
     [NOT_SCRAPED] = {"scrapes", "nothing has read the metrics in the last 5 minutes, so no alert can fire",
                      "let Prometheus through the firewall, and configure it: millrace generate prometheus"},
 };

@@ -51,6 +51,20 @@ static void plan_passwords(struct setup *setup)
     }
 }
 
+/* The folder holds the CA's key and all passwords. A team that tracks some of its files keeps its own rules. */
+static bool plan_gitignore(struct setup *setup)
+{
+    const char *present = NULL;
+
+    if (!setup_read(setup, ".gitignore", false, &present)) {
+        return false;
+    }
+    if (present == NULL) {
+        setup_plan(setup, ".gitignore", "# This folder holds keys and passwords.\n*\n");
+    }
+    return true;
+}
+
 /* Prints the commands among `steps` as JSON strings, or else all lines to standard error. */
 static void report_steps(struct cli *cli, const char *steps)
 {
@@ -197,7 +211,7 @@ static int run_setup(struct setup *setup)
     }
     /* A host exists once it has properties, so its other files come first. */
     if (!setup_plan_certificates(setup) || !setup_plan_settings(setup) || !setup_plan_clients(setup, name) ||
-        !setup_plan_scraping(setup)) {
+        !setup_plan_scraping(setup) || !plan_gitignore(setup)) {
         return EXIT_FAILED;
     }
     const char *steps = setup_next_steps(setup);

@@ -239,8 +239,6 @@ static void start_cluster(struct steps *steps)
     start_all(steps, SETUP_NODE, "");
     STEP(steps, "%s status --wait --timeout 120", as_member(steps));
     STEP(steps, "%s user create admin --password-file %s/admin.password", as_member(steps), steps->folder);
-    STEP(steps, "%s user create prometheus --password-file %s/prometheus.password", steps->millrace, steps->folder);
-    STEP(steps, "%s acl add prometheus Describe cluster", steps->millrace);
 }
 
 static void announce_ca_step(struct steps *steps)

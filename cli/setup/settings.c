@@ -100,7 +100,7 @@ static const char *new_cluster_id(struct setup *setup)
     return SETUP_TEXT(setup, "%s", uuid_format(uuid_random(system_random, NULL), id));
 }
 
-static void create_settings(struct setup *setup, struct string password)
+static void create_settings(struct setup *setup, struct string password, struct string metrics_password)
 {
     struct setup_host *controllers[SETUP_CONTROLLERS];
     /* Two controllers would survive no more failures than one. */
@@ -127,8 +127,8 @@ static void create_settings(struct setup *setup, struct string password)
         "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"member\" "
         "password=\"%.*s\";\n"
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:admin\n"
-        "http.host=0.0.0.0\nhttp.ssl.enable=true\nhttp.authentication=basic\n",
-        setup->new_name, new_cluster_id(setup), voters, STRING_ARGS(password));
+        "http.host=0.0.0.0\nhttp.metrics.password=%.*s\n",
+        setup->new_name, new_cluster_id(setup), voters, STRING_ARGS(password), STRING_ARGS(metrics_password));
 
     for (size_t i = 0; i < count; i++) {
         controllers[i]->properties[SETUP_CONTROLLER] =
@@ -362,13 +362,15 @@ static bool plan_server(struct setup *setup, struct setup_host *host, enum setup
 bool setup_plan_settings(struct setup *setup)
 {
     const char *password = NULL;
+    const char *metrics_password = NULL;
 
     if (!check_store_options(&setup->cli->arguments) ||
-        (setup->old_count == 0 && !setup_read(setup, "member.password", true, &password))) {
+        (setup->old_count == 0 && (!setup_read(setup, "member.password", true, &password) ||
+                                   !setup_read(setup, "prometheus.password", true, &metrics_password)))) {
         return false;
     }
     if (password != NULL) {
-        create_settings(setup, properties_trim(string_of(password)));
+        create_settings(setup, properties_trim(string_of(password)), properties_trim(string_of(metrics_password)));
     }
     const struct setup_host *model = setup->old_count > 0 ? setup_model(setup, SETUP_NODE) : setup->hosts;
     const char *cluster_id = setup->change == SETUP_RESTORE ? new_cluster_id(setup) : NULL;

@@ -2,6 +2,7 @@
  *
  *     authority.pem, authority.key   the CA; there is no key if the team brings its certificates
  *     USER.password, member.conf     the passwords of member, admin and prometheus; a member's client properties
+ *     .gitignore                     keeps all of this out of Git
  *     hosts/HOST/                    the contents of that host's /etc/millrace
  *     prometheus/                    all that Prometheus needs
  *     removed/ID-HOST/               the last files of a host that has left; its id is not used again
@@ -121,7 +122,7 @@ const char *setup_property(struct setup *setup, const char *text, const char *ke
 int32_t setup_number(struct setup *setup, const char *text, const char *key, int32_t otherwise);
 /* Removes the key's lines, with their continuations, and appends a new one unless `value` is NULL. */
 void setup_set_property(struct setup *setup, const char **text, const char *key, const char *value);
-/* Plans the servers' properties and the store's credentials. A new cluster's member.password must be planned. */
+/* Plans the servers' properties and the store's credentials. A new cluster's passwords must be planned. */
 MUST_USE bool setup_plan_settings(struct setup *setup);
 
 /* The rest needs the servers' properties. */

@@ -5,6 +5,7 @@
 #include "cli/tools/monitoring_files.h"
 #include "cli/tools/tools_commands.h"
 #include "common/base/memory.h"
+#include "common/config/http_access.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 
@@ -16,7 +17,6 @@
 /* From a member's port to its HTTP port, where several are on one machine: as `dev up` has it. */
 #define HTTP_PORT_ABOVE (HTTP_PORT - 9092)
 #define TARGET_INDENT 6
-#define SCRAPE_USER "prometheus"
 
 struct member {
     const char *role;
@@ -241,8 +241,8 @@ static void print_notes(const struct output *out)
         cli_note("for scheme: https, put the servers' CA certificate into " CA_FILE " beside this configuration");
     }
     if (out->password) {
-        cli_note("for basic_auth, put the password of the user " SCRAPE_USER " into " PASSWORD_FILE
-                 " beside this configuration");
+        cli_note("for basic_auth, put http.metrics.password, or the password of the user " HTTP_METRICS_USER
+                 ", into " PASSWORD_FILE " beside this configuration");
     }
 }
 
@@ -254,7 +254,7 @@ static void write_job_yaml(const struct output *out, size_t count)
     }
     if (out->password) {
         buffer_append_format(out->text,
-                             "    basic_auth: {username: " SCRAPE_USER ", password_file: " PASSWORD_FILE "}\n");
+                             "    basic_auth: {username: " HTTP_METRICS_USER ", password_file: " PASSWORD_FILE "}\n");
     }
     buffer_append_format(out->text, "    static_configs:\n");
     for (size_t i = 0; i < count; i++) {
@@ -318,7 +318,7 @@ static void write_job_json(const struct output *out, size_t count)
     if (out->password) {
         json_name(json, "basic_auth");
         json_begin_object(json);
-        json_member_text(json, "username", SCRAPE_USER);
+        json_member_text(json, "username", HTTP_METRICS_USER);
         json_member_text(json, "password_file", PASSWORD_FILE);
         json_end_object(json);
     }

@@ -2,6 +2,7 @@
 #include "common/config/monitoring_config.h"
 
 #include "common/audit/audit_log.h"
+#include "common/config/http_access.h"
 #include "common/env/disk.h"
 
 #include <stdio.h>
@@ -41,10 +42,15 @@ static const struct config_definition rows[] = {
                  "Number of rotated files of the audit log to keep."),
     CONFIG_BOOLEAN("http.ssl.enable", CONFIG_FLAG_OWN, "false",
                    "Serve HTTPS instead of HTTP, with the ssl.keystore settings or those with the prefix "
-                   "listener.name.http."),
-    CONFIG_WORD("http.authentication", CONFIG_FLAG_OWN | CONFIG_FLAG_ANY_CASE, "none", authentications,
-                "With basic, metrics require the password of a SCRAM user or of the cluster's members, and with an "
-                "authorizer Describe on the cluster. Health probes never require it."),
+                   "listener.name.http. The default is true if http.host is not a loopback address and a Kafka "
+                   "listener has TLS. Health probes respond to both."),
+    CONFIG_WORD(HTTP_AUTHENTICATION, CONFIG_FLAG_OWN | CONFIG_FLAG_ANY_CASE, "none", authentications,
+                "With basic, metrics require http.metrics.password, or the password of a user who may describe the "
+                "cluster. The default is basic if http.host is not a loopback address and a Kafka listener "
+                "authenticates. Health probes never require a login."),
+    CONFIG_PASSWORD("http.metrics.password", CONFIG_FLAG_OWN,
+                    "With this password, the user " HTTP_METRICS_USER " may read this server's metrics and nothing "
+                    "else. It also works while the controllers have no quorum."),
 };
 
 const struct config_table server_monitoring_keys = {rows, ARRAY_COUNT(rows)};
@@ -59,6 +65,11 @@ struct string monitoring_config_cluster_name(const struct config *config)
 bool monitoring_config_http_tls(const struct config *config)
 {
     return config_boolean(config, "http.ssl.enable") && config_int32(config, "http.port") != 0;
+}
+
+bool monitoring_config_warns_of_plaintext(const struct config *config)
+{
+    return http_access_is_basic(config) && http_access_is_exposed(config) && !monitoring_config_http_tls(config);
 }
 
 /* NULL unless the value is one listener of HTTP or HTTPS. */

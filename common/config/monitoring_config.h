@@ -21,6 +21,8 @@ struct string monitoring_config_cluster_name(const struct config *config);
 
 /* Whether there is an HTTP listener and it uses TLS. */
 bool monitoring_config_http_tls(const struct config *config);
+/* Whether it takes passwords for the metrics from other machines without TLS. */
+bool monitoring_config_warns_of_plaintext(const struct config *config);
 
 #define REGISTRY_LISTENER "schema.registry.listener"
 /* The listener of a node's schema registry, in `arena`, with the protocol PLAINTEXT or SSL. NULL: it is off. */

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/uuid.h"
+#include "common/config/http_access.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/sasl_config.h"
@@ -221,6 +222,7 @@ bool server_config_check(struct config *config, struct arena *arena, const char 
     (void)config_passes(config, check_roles(config, role, &problem), &problem);
     has_listeners = check_protocols(config, arena);
     if (has_listeners) {
+        http_access_derive_defaults(config, arena);
         (void)config_passes(config, sasl_config_check(config, arena, &problem), &problem);
         tls_config_check_rules(config, arena);
         (void)config_passes(config, monitoring_config_check(config, arena, &problem), &problem);

@@ -95,7 +95,8 @@ static const struct config_definition network_rows[] = {
                  "Port of the HTTP listener for metrics and health probes; 0 disables it. If it is not set and the "
                  "default is in use, a controller takes 9645 and a node 9646."),
     CONFIG_TEXT("http.host", OWN, "127.0.0.1", NULL,
-                "Address of the HTTP listener; empty binds to all interfaces. See also http.authentication."),
+                "Address of the HTTP listener; empty binds to all interfaces. Unless it is a loopback address, the "
+                "listener needs a login and uses TLS if the Kafka listeners do."),
     CONFIG_INT32("http.max.connections", PLAIN, OWN, "32", 1, 1000,
                  "Maximum number of open connections to the HTTP listener."),
 };

@@ -2,6 +2,7 @@
 #include "common/config/tls_config.h"
 
 #include "common/base/assert.h"
+#include "common/config/http_access.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 #include "common/sasl/membership.h"
@@ -87,7 +88,7 @@ struct tls_listener *tls_config_listeners(const struct config *config, struct ar
     if (!has_controllers && security_is_encrypted(controllers.protocol)) {
         secured[(*count)++] = (struct tls_listener){controllers, false};
     }
-    if (needs_http) {
+    if (needs_http && string_equal(http_access_tls_listener(config, arena), HTTP_LISTENER_NAME)) {
         secured[(*count)++] = (struct tls_listener){{.name = HTTP_LISTENER_NAME, .protocol = SECURITY_SSL}, true};
     }
     return secured;

@@ -4,6 +4,7 @@
 #include "common/audit/audit_log.h"
 #include "common/base/hash.h"
 #include "common/config/cluster/cluster_acls.h"
+#include "common/config/http_access.h"
 #include "common/metadata/acls.h"
 #include "common/metadata/logins.h"
 #include "common/trace/trace.h"
@@ -16,6 +17,21 @@
 static bool is_members_user(const struct basic_auth *auth, const char *user)
 {
     return string_is(auth->member.name, user);
+}
+
+/* Compares digests, so that the time does not depend on the password's length. */
+static bool has_metrics_password(const struct basic_auth *auth, const struct basic_auth_request *request)
+{
+    const struct bytes secret = bytes_of(auth->secret, sizeof(auth->secret));
+    struct scram_key given = {0};
+    struct scram_key expected = {0};
+
+    if (auth->metrics_password.size == 0 || strcmp(request->user, HTTP_METRICS_USER) != 0) {
+        return false;
+    }
+    scram_hmac(SASL_SCRAM_SHA_512, secret, bytes_of_string(string_of(request->password)), &given);
+    scram_hmac(SASL_SCRAM_SHA_512, secret, bytes_of_string(auth->metrics_password), &expected);
+    return scram_equal(&given, &expected, sizeof(given));
 }
 
 /* `plain` is the message of SASL/PLAIN, whose check takes the same time for unknown users. */
@@ -142,7 +158,7 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
     if (penalty == NULL) {
         return BASIC_AUTH_TOO_SOON;
     }
-    if (repeated == NULL && password_is_right(auth, request->image, plain)) {
+    if (repeated == NULL && (has_metrics_password(auth, request) || password_is_right(auth, request->image, plain))) {
         struct scram_key *set = auth->remembered[digest.data[0] % BASIC_AUTH_SETS];
 
         memmove(set + 1, set, (BASIC_AUTH_SET_SIZE - 1) * sizeof(*set));
@@ -187,7 +203,10 @@ static bool may_describe(const struct basic_auth *auth, const struct basic_auth_
     if (!acls.enabled) {
         return true;
     }
-    /* Every other user was found in the image, so there is one. */
+    /* A PLAIN user is known before the ACLs are. */
+    if (request->image == NULL) {
+        return false;
+    }
     view = acl_view_of(image_acls(request->image), principal, denial.actor.address, acls.allow_if_no_acl);
     if ((acl_view_operations(&view, ACL_CLUSTER, ACL_CLUSTER_NAME) & ACL_BIT(ACL_DESCRIBE)) != 0) {
         return true;
@@ -222,7 +241,7 @@ enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct ba
     struct arena arena;
 
     arena_init(&arena, SIZE_MAX / 2);
-    if (result == BASIC_AUTH_ALLOWED &&
+    if (result == BASIC_AUTH_ALLOWED && !has_metrics_password(auth, request) &&
         !may_describe(auth, request, arena_format(&arena, PRINCIPAL_PREFIX "%s", request->user))) {
         result = BASIC_AUTH_FORBIDDEN;
     }

@@ -39,6 +39,7 @@ enum basic_auth_result {
 struct basic_auth {
     struct sasl_member member; /* only name and password; a null name: there is no such user */
     const struct jaas *plain;  /* further users, of a listener's configuration; NULL: none */
+    struct string metrics_password; /* of HTTP_METRICS_USER, whom no ACL then restricts; empty: none */
     struct string members;     /* cluster.members */
     struct acl_settings acls;
     struct audit_log *audit;          /* may be NULL */

@@ -6,6 +6,7 @@
 #include "common/base/fair_limit.h"
 #include "common/base/memory.h"
 #include "common/http/https.h"
+#include "common/http/plain_probes.h"
 #include "common/http/slots.h"
 #include "common/http/workers.h"
 #include "common/trace/trace.h"
@@ -53,6 +54,11 @@ struct http_server {
     sem_t stopping;
 };
 
+struct connection_state {
+    struct http_slot *slot;
+    struct plain_probe probe;
+};
+
 enum exchange_state { EXCHANGE_NEW, EXCHANGE_RECEIVING, EXCHANGE_HANDLED };
 
 /* One request and its response. While its connection is suspended, it belongs to a worker. */
@@ -89,7 +95,10 @@ static void add_default(struct MHD_Response *response, const char *name, const c
 
 static struct http_slot *slot_of(const struct exchange *exchange)
 {
-    return MHD_get_connection_info(exchange->request.connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    const struct connection_state *state =
+        MHD_get_connection_info(exchange->request.connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+
+    return state->slot;
 }
 
 static void enter_phase(const struct exchange *exchange, enum http_slot_phase phase)
@@ -254,6 +263,7 @@ static void count_connection(void *context, struct MHD_Connection *connection, v
                              enum MHD_ConnectionNotificationCode code)
 {
     const struct http_server *server = context;
+    struct connection_state *own = *state;
     char address[IP_ADDRESS_TEXT_MAX];
 
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
@@ -265,9 +275,15 @@ static void count_connection(void *context, struct MHD_Connection *connection, v
         if (server->options.asks_for_certificates) {
             https_request_certificate(session_of(connection));
         }
-        *state = http_slot_take(server->slots, descriptor, string_of(client_address(connection, address)));
+        own = memory_alloc_zero(1, sizeof(*own));
+        if (server->options.tls != NULL && server->options.plain != NULL) {
+            plain_probe_watch(&own->probe, &server->options, session_of(connection), descriptor);
+        }
+        own->slot = http_slot_take(server->slots, descriptor, string_of(client_address(connection, address)));
+        *state = own;
     } else {
-        http_slot_release(server->slots, *state); /* the library closes the descriptor afterwards */
+        http_slot_release(server->slots, own->slot); /* the library closes the descriptor afterwards */
+        memory_free(own);
     }
 }
 

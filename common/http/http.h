@@ -66,6 +66,9 @@ struct http_options {
     bool asks_for_certificates; /* of clients, which may decline; it names the CAs of the truststore of `tls` */
     /* On the server's thread, one request at a time. */
     void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
+    /* With TLS, on the same thread: responds to a GET or HEAD in plain HTTP, or returns false to refuse it. `target` is
+     * the path and the query as they were sent. NULL: such connections are closed. */
+    bool (*plain)(void *context, const char *target, struct http_response *answer);
     void *context;
     /* For paths that begin with this constant text, `handle` runs on a second thread instead, where it may block.
      * Addresses take turns, and get 429 if such requests hold a quarter of the connections. NULL: there are none. */

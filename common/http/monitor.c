@@ -5,6 +5,8 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/version.h"
+#include "common/config/cluster/http_login.h"
+#include "common/config/http_access.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/server_config.h"
@@ -30,7 +32,7 @@ struct monitor {
     const struct monitor_pages *pages;
     void *context;
     struct monitor_server parts;
-    struct basic_auth *auth; /* NULL: the metrics are open */
+    struct basic_auth *auth;
     double boot_time;
 };
 
@@ -121,9 +123,9 @@ static bool may_read_metrics(const struct monitor *monitor, const struct http_re
         [BASIC_AUTH_FORBIDDEN] = {403, "metrics require Describe on the cluster"},
         [BASIC_AUTH_TOO_SOON] = {429, "too many failed authentications; try again in a second"},
     };
-    enum basic_auth_result result = monitor->auth == NULL ? BASIC_AUTH_ALLOWED : BASIC_AUTH_FAILED;
+    enum basic_auth_result result = BASIC_AUTH_FAILED;
 
-    if (monitor->auth != NULL && request->user != NULL) {
+    if (request->user != NULL) {
         const struct image *image = monitor->pages->image(monitor->context);
         const struct basic_auth_request check = {request->user, request->password, request->address, image,
                                                  (uint64_t)(seconds_now() * 1e9)};
@@ -143,9 +145,10 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
     const bool open = strstr(request->accept, "application/openmetrics-text") != NULL;
     const struct metric_label version = {"version", STRING(MILLRACE_VERSION)};
     const double begun = seconds_now();
+    const bool guarded = http_access_is_basic(monitor->parts.config);
     struct exposition out;
 
-    if (!may_read_metrics(monitor, request, answer)) {
+    if (guarded && !may_read_metrics(monitor, request, answer)) {
         return;
     }
     exposition_init(&out, open);
@@ -160,6 +163,15 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
         audit_log_metrics(monitor->parts.audit, &out);
         exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "Time taken to generate this page.");
         exposition_number(&out, NULL, 0, seconds_now() - begun);
+    }
+    /* Decided after the page is written, from the same metadata, so that a node that registers meanwhile counts. */
+    if (!guarded && monitor->pages->written_image != NULL &&
+        http_login_guards_metrics(monitor->parts.config, monitor->pages->written_image(monitor->context)) &&
+        !may_read_metrics(monitor, request, answer)) {
+        exposition_deinit(&out);
+        return;
+    }
+    if (!partitions) {
         *monitor->parts.scraped_ms = (int64_t)time(NULL) * 1000;
     }
     exposition_end(&out);
@@ -169,20 +181,37 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
                         : "text/plain; version=0.0.4; charset=utf-8";
 }
 
-static void monitor_handle(void *context, const struct http_request *request, struct http_response *answer)
+/* False if `path` is not that of a probe. */
+static bool serve_probe(const struct monitor *monitor, struct string path, bool verbose, struct http_response *answer)
 {
     static const struct {
         const char *path;
         enum health_question question;
     } healths[] = {{"/livez", HEALTH_LIVE}, {"/startupz", HEALTH_STARTED}, {"/readyz", HEALTH_READY},
                    {"/health", HEALTH_READY}};
-    const struct monitor *monitor = context;
 
     for (size_t i = 0; i < ARRAY_COUNT(healths); i++) {
-        if (strcmp(request->path, healths[i].path) == 0) {
-            answer_health(monitor, healths[i].question, http_request_argument(request, "verbose") != NULL, answer);
-            return;
+        if (string_is(path, healths[i].path)) {
+            answer_health(monitor, healths[i].question, verbose, answer);
+            return true;
         }
+    }
+    return false;
+}
+
+static bool monitor_handle_plain(void *context, const char *target, struct http_response *answer)
+{
+    const struct string path = {target, strcspn(target, "?")};
+
+    return serve_probe(context, path, strstr(target + path.size, "verbose") != NULL, answer);
+}
+
+static void monitor_handle(void *context, const struct http_request *request, struct http_response *answer)
+{
+    const struct monitor *monitor = context;
+
+    if (serve_probe(monitor, string_of(request->path), http_request_argument(request, "verbose") != NULL, answer)) {
+        return;
     }
     if (strcmp(request->path, "/metrics") == 0) {
         answer_metrics(monitor, request, false, answer);
@@ -212,6 +241,23 @@ static const struct sasl_identity *member_identity(const struct monitor_server *
     return identity;
 }
 
+/* NULL if no listener has any. */
+static const struct jaas *plain_users(const struct monitor_server *server)
+{
+    const struct sasl_rules *const *rules = credentials_rules(server->credentials);
+    const struct jaas *users = NULL;
+    struct arena arena;
+    size_t count;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    (void)server_config_listeners(server->config, &arena, &count);
+    arena_deinit(&arena);
+    for (size_t i = 0; i < count && users == NULL; i++) {
+        users = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
+    }
+    return users;
+}
+
 struct basic_auth *monitor_auth_create(const struct monitor_server *server)
 {
     const struct sasl_identity *member = member_identity(server);
@@ -222,6 +268,7 @@ struct basic_auth *monitor_auth_create(const struct monitor_server *server)
         auth->member.password = member->password;
         auth->member.alternate = member->alternate;
     }
+    auth->plain = plain_users(server);
     auth->members = string_of(config_string(server->config, "cluster.members"));
     auth->acls = members_acl_settings(server->config);
     auth->audit = server->audit;
@@ -229,31 +276,20 @@ struct basic_auth *monitor_auth_create(const struct monitor_server *server)
     return auth;
 }
 
-void monitor_accept_plain_users(const struct monitor_server *server, struct basic_auth *auth)
-{
-    const struct sasl_rules *const *rules = credentials_rules(server->credentials);
-    struct arena arena;
-    size_t count;
-
-    arena_init(&arena, SIZE_MAX / 2);
-    (void)server_config_listeners(server->config, &arena, &count);
-    arena_deinit(&arena);
-    for (size_t i = 0; i < count && auth->plain == NULL; i++) {
-        auth->plain = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
-    }
-}
-
 void monitor_use_tls(const struct monitor_server *server, struct http_options *options)
 {
-    const struct config_value *versions =
-        &config_of_listener(server->config, HTTP_LISTENER_NAME, "ssl.enabled.protocols")->value;
+    struct arena arena;
 
-    options->tls = keystore_of_listener(server->keystore, HTTP_LISTENER_NAME);
+    arena_init(&arena, SIZE_MAX / 2);
+    const struct string name = http_access_tls_listener(server->config, &arena);
+    const struct config_value *versions = &config_of_listener(server->config, name, "ssl.enabled.protocols")->value;
+
+    options->tls = keystore_of_listener(server->keystore, name);
     options->tls_1_2 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2"));
     options->tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3"));
-    options->tls_suites_listed =
-        config_of_listener(server->config, HTTP_LISTENER_NAME, "ssl.cipher.suites")->value.item_count > 0;
+    options->tls_suites_listed = config_of_listener(server->config, name, "ssl.cipher.suites")->value.item_count > 0;
     ASSERT(options->tls != NULL);
+    arena_deinit(&arena);
 }
 
 struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context)
@@ -268,6 +304,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
         .connections_max = (uint32_t)config_int32(config, "http.max.connections"),
         .idle_seconds_max = IDLE_SECONDS_MAX,
         .handle = monitor_handle,
+        .plain = monitor_handle_plain,
         .context = monitor,
         .application = server->application,
     };
@@ -280,9 +317,8 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     if (monitoring_config_http_tls(config)) {
         monitor_use_tls(server, &options);
     }
-    if (strcmp(config_string(config, "http.authentication"), "basic") == 0) {
-        monitor->auth = monitor_auth_create(server);
-    }
+    monitor->auth = monitor_auth_create(server);
+    monitor->auth->metrics_password = string_of(config_string(config, "http.metrics.password"));
     status = options.port == 0 ? STATUS_CLOSED : http_server_start(&options, &monitor->server);
     if (status == STATUS_ADDRESS_IN_USE && server->spare_port != 0 && !config_is_given(config, "http.port")) {
         options.port = server->spare_port;
@@ -290,7 +326,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     }
     if (status == STATUS_OK) {
         trace_info("http_listening", T_TEXT("host", host), T_UINT("port", http_server_port(monitor->server)));
-        if (monitor->auth != NULL && options.tls == NULL) {
+        if (monitoring_config_warns_of_plaintext(config)) {
             trace_warn("http_passwords_in_plaintext", T_TEXT("to_do", "set http.ssl.enable=true"));
         }
         return monitor;

@@ -6,7 +6,8 @@
  *     /startupz             it has started
  *     /readyz, /health      clients are served, and the next member may be taken down
  *
- * Probes return 200 or 503; `?verbose` adds the reasons, as JSON. http.authentication applies to the metrics only. */
+ * Probes return 200 or 503; `?verbose` adds the reasons, as JSON. They need neither a login nor TLS, so a reason
+ * must never name a topic, group or user. */
 #ifndef HTTP_MONITOR_H
 #define HTTP_MONITOR_H
 
@@ -62,6 +63,8 @@ struct monitor_pages {
     void (*partitions)(void *context, struct exposition *out); /* NULL: there is no such page */
     /* The current metadata, borrowed until the next call of any of these; NULL: there is none yet. */
     const struct image *(*image)(void *context);
+    /* The metadata from which `metrics` has just written, even if it is not current. NULL on a node. */
+    const struct image *(*written_image)(void *context);
 };
 
 /* The parts of the server that the listener uses. */
@@ -87,10 +90,9 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
 void monitor_stop(struct monitor *monitor); /* NULL is allowed */
 uint16_t monitor_port(const struct monitor *monitor); /* 0 for NULL */
 
-/* A password check against this server's users, for memory_free. */
+/* A password check against the cluster's users and the PLAIN users of the first listener that has some, for
+ * memory_free. */
 struct basic_auth *monitor_auth_create(const struct monitor_server *server);
-/* Adds the PLAIN users in the configuration of the server's first listener that has some. */
-void monitor_accept_plain_users(const struct monitor_server *server, struct basic_auth *auth);
 /* Makes a listener serve HTTPS with this server's certificate for it, which must be configured. */
 void monitor_use_tls(const struct monitor_server *server, struct http_options *options);
 

@@ -3,10 +3,9 @@
 
 #include "common/acl/ip_address.h"
 #include "common/base/url.h"
-#include "common/config/members.h"
-#include "common/config/oauth_config.h"
+#include "common/config/cluster/http_login.h"
+#include "common/config/http_access.h"
 #include "common/config/server_config.h"
-#include "common/config/tls_config.h"
 
 #include <strings.h>
 
@@ -23,9 +22,8 @@ void admission_init(struct admission *admission, const struct config *config, st
 
     *admission = (struct admission){
         .hosts = arena_need(arena, listed + count + advertised_count + 2, sizeof(struct string)),
-        .loopback = members_listener_is_local(&(struct config_listener){.address.host = host}),
-        .authenticates = strcmp(config_string(config, "http.authentication"), "basic") == 0 ||
-                         oauth_config_of_http(config, arena).data != NULL};
+        .loopback = !http_access_is_exposed(config),
+        .authenticates = http_access_apis_need_login(config, arena)};
     admission->hosts[admission->host_count++] = STRING("localhost");
     admission->hosts[admission->host_count++] = host;
     for (size_t i = 0; i < listed; i++) {
@@ -50,9 +48,6 @@ void admission_init(struct admission *admission, const struct config *config, st
 
     for (size_t i = 0; i < count; i++) {
         admission->sasl = admission->sasl || security_needs_sasl(listeners[i].protocol);
-        admission->authenticates = admission->authenticates || admission->sasl ||
-                                   (listeners[i].protocol == SECURITY_SSL &&
-                                    tls_config_client_auth(config, &listeners[i]) != TLS_CLIENT_AUTH_NONE);
     }
 }
 
@@ -100,30 +95,16 @@ bool admission_admits(const struct admission *admission, struct request *request
     return true;
 }
 
-static bool nodes_use(const struct image *image, enum security_protocol protocol)
-{
-    for (size_t n = 0; n < image_broker_count(image); n++) {
-        const struct broker_image *node = image_broker_at(image, n);
-
-        for (int32_t i = 0; i < node->endpoint_count; i++) {
-            if (node->endpoints[i].security_protocol == (int16_t)protocol) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 static bool uses_sasl(const struct admission *admission, const struct image *image)
 {
-    return admission->sasl || nodes_use(image, SECURITY_SASL_PLAINTEXT) || nodes_use(image, SECURITY_SASL_SSL);
+    return admission->sasl || http_login_nodes_use_sasl(image);
 }
 
 bool admission_requires_login(const struct admission *admission, const struct image *image)
 {
     /* Nodes do not report whether they ask for certificates, so only the operator can say that they do not. */
     return admission->authenticates || uses_sasl(admission, image) ||
-           (admission->configured == ACCESS_NONE && nodes_use(image, SECURITY_SSL));
+           (admission->configured == ACCESS_NONE && http_login_nodes_may_authenticate(image));
 }
 
 enum access_level admission_anonymous_access(const struct admission *admission, const struct http_request *request,

@@ -71,12 +71,10 @@ struct logins *logins_create(const struct monitor_server *server, struct env *en
     logins->auth = monitor_auth_create(server);
     logins->bearer = bearer != NULL ? bearer_logins_create(bearer, env, server->audit) : NULL;
     logins->token_prefix = bearer != NULL ? bearer->jwt.prefix : STRING_NULL;
-    monitor_accept_plain_users(server, logins->auth);
     logins->sessions =
         console_sessions_create(&(struct console_sessions_options){cluster_id, encrypted, login_basis, logins});
-    /* With http.authentication=basic the listener gives the warning. */
-    atomic_init(&logins->warning_due,
-                !encrypted && strcmp(config_string(server->config, "http.authentication"), "basic") != 0);
+    /* Otherwise the listener has given the warning. */
+    atomic_init(&logins->warning_due, !encrypted && !monitoring_config_warns_of_plaintext(server->config));
     pthread_mutex_init(&logins->password_lock, NULL);
     return logins;
 }

@@ -3,7 +3,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/integers.h"
+#include "common/config/cluster/http_login.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/config/http_access.h"
 #include "common/metadata/min_isr.h"
 
 #include <string.h>
@@ -80,6 +82,10 @@ struct string cluster_default(const struct image *image, const struct config *co
     }
     if (strcmp(key, REPORTED_BACKUP_RETENTION) == 0 && !image_has_safe_defaults(image)) {
         return STRING("0");
+    }
+    if (strcmp(key, HTTP_AUTHENTICATION) == 0 && !config_is_given(config, key) &&
+        http_login_guards_metrics(config, image)) {
+        return STRING("basic");
     }
     return standard;
 }

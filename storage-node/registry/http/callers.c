@@ -2,8 +2,7 @@
 #include "storage-node/registry/http/callers.h"
 
 #include "common/base/memory.h"
-#include "common/config/server_config.h"
-#include "common/config/tls_config.h"
+#include "common/config/http_access.h"
 #include "common/http/basic_auth.h"
 #include "common/http/bearer_logins.h"
 #include "common/security/credentials.h"
@@ -30,23 +29,14 @@ struct registry_callers *registry_callers_create(const struct monitor_server *se
     struct registry_callers *callers = memory_alloc_zero(1, sizeof(*callers));
     const struct bearer_rules *bearer = credentials_http_bearer(server->credentials);
     struct arena arena;
-    size_t count;
 
     pthread_mutex_init(&callers->lock, NULL);
     callers->auth = monitor_auth_create(server);
     callers->auth->failures_tolerated = FAILURES_TOLERATED;
-    monitor_accept_plain_users(server, callers->auth);
     callers->bearer = bearer != NULL ? bearer_logins_create(bearer, env, server->audit) : NULL;
     callers->certificates = certificate_logins_create(server);
-    callers->need_login = bearer != NULL || callers->certificates != NULL ||
-                          strcmp(config_string(server->config, "http.authentication"), "basic") == 0;
     arena_init(&arena, SIZE_MAX / 2);
-    const struct config_listener *listeners = server_config_listeners(server->config, &arena, &count);
-
-    for (size_t i = 0; i < count; i++) {
-        callers->need_login |= security_needs_sasl(listeners[i].protocol) ||
-                               tls_config_client_auth(server->config, &listeners[i]) != TLS_CLIENT_AUTH_NONE;
-    }
+    callers->need_login = http_access_apis_need_login(server->config, &arena);
     arena_deinit(&arena);
     return callers;
 }

@@ -4,9 +4,11 @@
 #include "common/base/integers.h"
 #include "common/base/version.h"
 #include "common/config/cluster/cluster_acls.h"
+#include "common/config/cluster/http_login.h"
 #include "common/config/cluster/reported_settings.h"
 #include "common/config/cluster/safe_defaults.h"
 #include "common/config/cluster/topic_config.h"
+#include "common/config/http_access.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/oauth_config.h"
@@ -71,11 +73,11 @@ static void report_listeners(const struct self_facts *facts, struct arena *arena
     }
     setup->http = (struct setup_listener){
         .name = HTTP_LISTENER_NAME,
-        .loopback = members_host_is_loopback(string_of(config_string(config, "http.host"))),
+        .loopback = !http_access_is_exposed(config),
         .encrypted = monitoring_config_http_tls(config),
         .unprefixed_tokens = string_equal(oauth_config_of_http(config, arena), HTTP_LISTENER_NAME) &&
                              oauth_config_lacks_prefix(config, HTTP_LISTENER_NAME),
-        .anonymous = strcmp(config_string(config, "http.authentication"), "basic") != 0,
+        .anonymous = !http_login_guards_metrics(config, facts->image),
         .certificate_expiry_ms = certificate_expiry_ms(keystore_of_listener(facts->keystore, HTTP_LISTENER_NAME))};
 }
 
