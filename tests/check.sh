@@ -37,7 +37,8 @@
 #   hostile       hostile peers, full and dead disks, power cuts, frozen processes, wrong clocks: the short form
 #   ordinary      a team's year under load: an upgrade, reboots, new disks and addresses, a failover, a restore
 #   tsan          servers with four loops under ThreadSanitizer: the part smoke, and some of conformance
-#   chart         what the Helm chart renders and refuses, and which servers its hooks stop; no pod runs
+#   chart         what the Helm chart renders and refuses, and which servers its hooks stop; no pod runs. Also that
+#                 a secured cluster leaks nothing, whichever way it is started
 #
 # The shorter forms of `ci`, which also runs only a third of conformance and of hostile:
 #   short_search  the part search with 150 of the simulator's fixed seeds, and those that once failed
@@ -490,6 +491,7 @@ part_chart() {
     run_one chart-tools deploy/packages.sh chart
     run_counted chart tests/container/run.sh build/release chart
     run_counted chart-hooks tests/container/run.sh build/release hooks
+    run_counted secured tests/container/run.sh build/release secured
 }
 
 part_kubernetes() {

@@ -2,6 +2,7 @@
 
 The hooks run here as plain processes. The tests report the pods' states, and a script gives the verdicts of millrace.
 """
+import base64
 import contextlib
 import os
 import re
@@ -17,6 +18,7 @@ host = Host(WORK)
 plane = ControlPlane(host)
 helm = plane.helm
 STEPS = ("start", "drain", "roll", "remove")
+AUTH = {"auth": {"secret": "auth"}}
 
 
 def teardown_module() -> None:
@@ -25,6 +27,10 @@ def teardown_module() -> None:
 
 def zones(**first_ids):
     return {"nodes": {"zones": [{"name": name, "replicas": 2, "firstId": first} for name, first in first_ids.items()]}}
+
+
+def with_acls(choice):
+    return {"auth": AUTH["auth"] | {"acls": choice}}
 
 
 def render(values):
@@ -453,6 +459,79 @@ def has_the_alerts_of_the_programs():
         ("/metrics", "5s"), ("/metrics/partitions", "5s")]
 
 
+def gives_prometheus_a_login_that_outlasts_upgrades():
+    def endpoint(values):
+        return render(values)["PodMonitor", "kafka"]["spec"]["podMetricsEndpoints"][0]
+
+    def secret():
+        return plane.call("GET", "/api/v1/namespaces/scraped/secrets/kafka-metrics")["data"]
+
+    monitored = {"metrics": {"podMonitor": {"enabled": True}}}
+    values = monitored | AUTH | {"tls": {"secret": "tls"}}
+    items = render(values)
+    assert render(values) == items  # Argo CD renders again and again.
+    login, relabeling = endpoint(values)["basicAuth"], endpoint(values)["relabelings"][-1]
+    assert (relabeling["targetLabel"], relabeling["sourceLabels"]) == (
+        "__scheme__", ["__meta_kubernetes_pod_label_millrace_metrics_scheme"])
+    for name in ("kafka-controller", "kafka-node"):
+        pod = items["StatefulSet", name]["spec"]["template"]
+        assert pod["metadata"]["labels"]["millrace/metrics-scheme"] == "https"
+        assert "millrace/metrics-scheme" not in items["StatefulSet", name]["spec"]["selector"]["matchLabels"]
+        assert {"name": "KAFKA_HTTP_METRICS_PASSWORD", "valueFrom": {"secretKeyRef": login["password"]}} in (
+            pod["spec"]["containers"][0]["env"])
+
+    # This API server knows no PodMonitor.
+    release = Release("scraped", {})
+    objects = yaml.safe_dump_all(items[kind, login["password"]["name"]] for kind in ("ServiceAccount", "Secret"))
+    plane.tool("kubectl", "-n", release.namespace, "apply", "-f", "-", input=objects)
+    password = wait_for("the password", lambda: secret().get(login["password"]["key"]))
+    plane.tool("kubectl", "-n", release.namespace, "apply", "-f", "-", input=objects)
+    assert secret()[login["password"]["key"]] == password
+    assert base64.b64decode(secret()[login["username"]["key"]]) == b"prometheus"
+
+    assert not {"basicAuth", "tlsConfig"} & endpoint(monitored).keys()
+    own = {"scheme": "https", "tlsConfig": {"serverName": "a"}, "basicAuth": {"password": {"name": "b", "key": "c"}}}
+    values["metrics"] = {"podMonitor": {"enabled": True, "endpoint": own}}
+    assert own.items() <= endpoint(values).items() and ("Secret", "kafka-metrics") not in render(values)
+
+
+def turns_acls_on_for_a_new_release_only():
+    def has_acls(values):
+        release.apply(values)
+        found = {"StandardAuthorizer" in release.kubectl("get", "statefulset", name, "-o", "yaml").stdout
+                 for name in ("kafka-controller", "kafka-node")}
+        assert len(found) == 1
+        return found.pop()
+
+    release = Release("acls", AUTH)
+    release.wait_for_claims(6)
+    assert has_acls(AUTH)
+    release.uninstall()
+    assert has_acls(AUTH)
+    assert not has_acls(with_acls(False))  # These are the pods of a release from before auth.acls.
+    assert not has_acls(AUTH)
+    release.uninstall()
+    assert not has_acls(AUTH)
+    assert has_acls(AUTH | {"config": {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}})
+    assert has_acls(AUTH)
+    assert not has_acls({})
+    assert has_acls(AUTH)
+
+
+def refuses_acls_that_a_rendering_without_the_cluster_has_assumed():
+    def passes(values):
+        with release.hook("drain", release.values() | values) as hook:
+            return hook.wait(60) == 0
+
+    release = Servers("assumed")
+    assert passes(AUTH)
+    release.apply(release.values() | with_acls(False))
+    assert not passes(AUTH) and "auth.acls=false" in release.log()
+    assert passes(with_acls(False)) and passes(with_acls(True))
+    release.apply(release.values() | with_acls(True))
+    assert passes(AUTH)
+
+
 def renders_without_the_values_that_are_newer_than_0_6():
     """--reuse-values takes the defaults of the installed chart. A null removes a default likewise."""
     newer = dict.fromkeys(["podLabels", "priorityClassName", "serviceAccountName", "extraVolumes", "extraVolumeMounts"])
@@ -604,4 +683,6 @@ test_all = as_steps(host, [
     repairs_a_cluster_whose_pods_need_each_other, checks_the_cluster_before_a_change,
     keeps_the_nodes_of_a_servers_profile_current, gives_the_hooks_the_resources_of_a_controller,
     gives_every_job_a_deadline, checks_after_the_pull_secret_and_before_the_servers,
-    names_the_revision_that_each_pod_should_have, gives_up_before_the_deadline_and_says_why])
+    names_the_revision_that_each_pod_should_have, gives_up_before_the_deadline_and_says_why,
+    gives_prometheus_a_login_that_outlasts_upgrades, turns_acls_on_for_a_new_release_only,
+    refuses_acls_that_a_rendering_without_the_cluster_has_assumed])

@@ -34,7 +34,8 @@ class ControlPlane:
                    f"--advertise-address={GATEWAY}", "--service-cluster-ip-range=10.96.0.0/24")
         wait_for("the API server", self.is_ready, 0.5)
         self.spawn("kube-controller-manager", "--kubeconfig=config", "--leader-elect=false", "--secure-port=0",
-                   "--controllers=statefulset,job,disruption,serviceaccount,garbagecollector")
+                   "--controllers=statefulset,job,disruption,serviceaccount,serviceaccount-token,garbagecollector",
+                   "--service-account-private-key-file=accounts.key")
 
     def spawn(self, program, *arguments):
         """The process ends with the process namespace of the suite."""

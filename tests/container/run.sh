@@ -9,6 +9,8 @@
 #
 #   launcher      millrace server and the command's default addresses
 #   hooks         the chart's scaling hooks on real processes
+#   secured       a secured cluster of dev up, generate cluster, the image's command or the chart shows a stranger no
+#                 name and no secret; needs deploy/packages.sh chart
 #   chart         what the chart refuses and which pods its hooks stop, on a real API server without pods; needs
 #                 deploy/packages.sh chart
 #

@@ -91,7 +91,10 @@ def lose_under_writes(machine: Machine) -> None:
 
 
 def missing_rights_are_no_pass() -> None:
+    HOST.millrace("user", "create", "prometheus", "--password-file", f"{HOME}/cluster/prometheus.password")
+    HOST.millrace("acl", "add", "prometheus", "Describe", "cluster")
     user = ("-X", "sasl.username=prometheus", "-X", f"sasl.password={read(f'{HOME}/cluster/prometheus.password')[:-1]}")
+    wait_for("the new user", lambda: HOST.millrace(*user, "quorum", check=False).returncode == 0)
     found = doctor(*user)
     assert not found["error"] and {"tls", "acls", "backup", "replicas"} <= set(found["unchecked"]), found
     HOST.millrace("acl", "add", "prometheus", "DescribeConfigs", "cluster")

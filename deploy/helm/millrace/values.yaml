@@ -124,7 +124,8 @@ metrics:
     labels: {}
     # Also scrapes the nodes' series for each partition.
     partitions: false
-    # More fields of each endpoint, such as interval, scheme, tlsConfig and basicAuth.
+    # More fields of each endpoint, such as interval. With tls.secret or auth.secret, the chart fills in scheme, tlsConfig
+    # and basicAuth unless they are given here.
     endpoint: {}
   # The rules of millrace generate alerts. They cover all clusters: enable them in one release for each Prometheus.
   rules:
@@ -139,13 +140,15 @@ restore:
   finished: false
 
 tls:
-  # A Secret with tls.key, tls.crt and ca.crt. If set, all Kafka listeners use TLS.
+  # A Secret with tls.key, tls.crt and ca.crt. If set, all listeners use TLS.
   secret: ""
 
 auth:
   # A Secret with the key password. If set, all Kafka listeners require SASL, and the servers authenticate as this user.
   secret: ""
   username: member
+  # Whether users need ACLs. By default they do in a new release, and an existing release keeps what it has.
+  acls: null
   # A second Secret whose password the servers accept too, while you change the password.
   alternateSecret: ""
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster import await_equal, wait_until
 from guarded_cluster import ACL_CLUSTER, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
-from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
+from suite import BUILD, HANG_SECONDS, expect, expect_in
 
 PASSWORD = 'scraper: hidden 51c2'
 SERVERS = (NODE, 1)
@@ -44,11 +44,14 @@ def probes_are_open(cluster):
         for path in ('/livez', '/startupz', '/readyz', '/health'):
             wait_until(f'{path} of server {server}', HANG_SECONDS,
                        lambda s=server, p=path: get(cluster, s, p)[0] == 200)
-    connection = http.client.HTTPConnection('127.0.0.1', cluster.port(NODE, 1), timeout=HANG_SECONDS)
-    try:
-        connection.request('GET', '/livez')
-        raise Failure(f'plain HTTP got status {connection.getresponse().status}')
-    except (ConnectionError, http.client.HTTPException):
+    for method, path, code, text in (('GET', '/livez', 200, 'ok\n'), ('GET', '/readyz?verbose', 200, '"checks"'),
+                                     ('HEAD', '/health', 200, ''), ('GET', '/metrics', 400, 'HTTPS'),
+                                     ('GET', '/livez/x', 400, 'HTTPS'), ('DELETE', '/livez', 400, 'HTTPS')):
+        connection = http.client.HTTPConnection('127.0.0.1', cluster.port(NODE, 1), timeout=HANG_SECONDS)
+        connection.request(method, path)
+        response = connection.getresponse()
+        expect(f'status of {method} {path} in plain HTTP', code, response.status)
+        expect_in('the body', text, response.read().decode())
         connection.close()
 
 

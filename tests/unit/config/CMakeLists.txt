@@ -5,6 +5,7 @@ millrace_test(test_config_definition SOURCES test_config_definition.c LINK confi
 millrace_test(test_addresses SOURCES test_addresses.c LINK config)
 millrace_test(test_machine_defaults SOURCES test_machine_defaults.c LINK config)
 millrace_test(test_members SOURCES test_members.c support.c LINK config security)
+millrace_test(test_http_access SOURCES test_http_access.c support.c LINK config security)
 millrace_test(test_settings_page SOURCES test_settings_page.c LINK topic_config config)
 millrace_reads_sources(test_settings_page)
 millrace_test(test_kafka_files SOURCES test_kafka_files.c LINK test_disks config security)

@@ -93,6 +93,23 @@ static void without_a_member_and_metadata_nobody_is_allowed(void **state)
     assert_int_equal(check(&auth, "right", 1, 0), BASIC_AUTH_FAILED);
 }
 
+static void the_metrics_password_needs_no_metadata_and_fits_one_user(void **state)
+{
+    struct basic_auth auth = MEMBER;
+    struct basic_auth_request request = {"prometheus", "", "10.0.0.1", NULL, 0};
+
+    (void)state;
+    assert_int_equal(basic_auth_check(&auth, &request), BASIC_AUTH_FAILED);
+    auth.metrics_password = STRING("scrape");
+    request.password = "scrape";
+    assert_int_equal(basic_auth_check(&auth, &request), BASIC_AUTH_TOO_SOON);
+    request.now_ns = BASIC_AUTH_PENALTY_NS;
+    assert_int_equal(basic_auth_check(&auth, &request), BASIC_AUTH_ALLOWED);
+    request.password = "scrap";
+    assert_int_equal(basic_auth_check(&auth, &request), BASIC_AUTH_FAILED);
+    assert_int_equal(check(&auth, "scrape", 2, 0), BASIC_AUTH_FAILED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +118,7 @@ int main(void)
         cmocka_unit_test(one_users_failures_do_not_lock_out_another),
         cmocka_unit_test(only_new_failures_count_toward_the_limit_on_hashing),
         cmocka_unit_test(without_a_member_and_metadata_nobody_is_allowed),
+        cmocka_unit_test(the_metrics_password_needs_no_metadata_and_fits_one_user),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,6 +14,14 @@ can_read_data() {
     [ "$code" != 3 ]
 }
 
+# Whether the servers' present templates have passwords, but no authorizer.
+lacks_acls() {
+    sets=$(retry 10 request GET "/apis/apps/v1/namespaces/$NAMESPACE/statefulsets" \
+        "labelSelector=app.kubernetes.io/name%3Dmillrace,app.kubernetes.io/instance%3D$INSTANCE") || exit
+    templates=$(flatten set "$sets" | grep '^set spec\.template\.spec\.')
+    echo "$templates" | grep -q 'mountPath /etc/millrace/auth$' && ! echo "$templates" | grep -q 'Authorizer$'
+}
+
 servers=$(retry 10 list_servers)
 [ -n "$servers" ] || exit 0 # Argo CD runs this hook before its first sync too.
 
@@ -21,6 +29,11 @@ servers=$(retry 10 list_servers)
 voters=$(echo "$servers" | awk '$2 == "controller"' | wc -l)
 has "$voters" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
     refuse "controllers.replicas is fixed at installation; it is $voters"
+
+if [ "${ACLS:-}" = assumed ] && lacks_acls; then
+    refuse "this release has no ACLs, and these values would turn them on and lock its applications out.
+Set auth.acls=false to keep it as it is. To turn them on, see docs/kubernetes.md."
+fi
 
 [ "$1" != drain ] || can_read_data || refuse "$said"
 

@@ -30,5 +30,8 @@ template:
           - {name: ADDRESS_DELAY, value: {{ include "millrace.addressDelay" $root | quote }}}
           - {name: MIN_READY, value: {{ int $root.Values.minReadySeconds | quote }}}
           - {name: UPDATE_ZONE, value: {{ quote $root.Values.nodes.updateZone }}}
+          {{- if eq .step "drain" }}
+          - {name: ACLS, value: {{ include "millrace.acls" $root | quote }}}
+          {{- end }}
           - {name: DEADLINE, value: {{ quote .deadline }}}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- /* A StatefulSet of servers. Takes root, component (controller or node), role (its values), set (name,
-replicas, firstId and perhaps zone) and revision (a digest of its pods' template). */}}
+replicas, firstId and perhaps zone), acls (see millrace.acls) and revision (a digest of its pods' template). */}}
 {{- define "millrace.statefulSet" -}}
 {{- $root := .root }}
 {{- $values := $root.Values }}
@@ -15,6 +15,10 @@ replicas, firstId and perhaps zone) and revision (a digest of its pods' template
 {{- $labels := include "millrace.selector" $root | fromYaml }}
 {{- $_ := set $labels "app.kubernetes.io/component" .component }}
 {{- $selector := merge (dict "millrace/set" .set.name) $labels }}
+{{- $podLabels := deepCopy $selector }}
+{{- if and $values.tls.secret (ne (toString (index $config "http.ssl.enable")) "false") }}
+{{- $_ := set $podLabels "millrace/metrics-scheme" "https" }}
+{{- end }}
 {{- $machines := deepCopy .role.nodeSelector }}
 {{- with .set.zone }}{{ $_ := set $machines "topology.kubernetes.io/zone" . }}{{ end }}
 {{- $affinity := deepCopy .role.affinity }}
@@ -48,7 +52,7 @@ spec:
   selector:
     matchLabels: {{ toJson $selector }}
   template:
-    {{- include "millrace.pod" (dict "root" $root "role" .role "labels" $selector) | nindent 4 }}
+    {{- include "millrace.pod" (dict "root" $root "role" .role "labels" $podLabels) | nindent 4 }}
         - name: node-addresses
           configMap: {name: {{ $name }}-nodes, optional: true}
         {{- with $links }}
@@ -109,6 +113,13 @@ spec:
             - {name: KAFKA_INTER_BROKER_LISTENER_NAME, value: INTERNAL}
             {{- else }}
             - {name: KAFKA_CONSOLE_NODE_LISTENER_NAME, value: INTERNAL}
+            {{- end }}
+            {{- if .acls }}
+            - {name: KAFKA_AUTHORIZER_CLASS_NAME, value: org.apache.kafka.metadata.authorizer.StandardAuthorizer}
+            {{- end }}
+            {{- with include "millrace.metricsSecret" $root }}
+            - name: KAFKA_HTTP_METRICS_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ . }}, key: token}}
             {{- end }}
             {{- if $registry }}
             - {name: KAFKA_SCHEMA_REGISTRY_LISTENER, value: "http{{ if $values.tls.secret }}s{{ end }}://:8081"}

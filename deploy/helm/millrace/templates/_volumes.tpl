@@ -125,6 +125,7 @@ data:
   clusterId: {{ $values.clusterId | quote }}
   controllers: {{ int $values.controllers.replicas | quote }}
   firstIds: {{ toJson $firstIds | quote }}
+  acls: {{ contains "Authorizer\"" (toJson .wanted) | quote }}
   restoreName: {{ $values.restore.name | quote }}
   restoreFinished: {{ $values.restore.finished | quote }}
 {{- end }}

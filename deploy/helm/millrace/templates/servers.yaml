@@ -6,9 +6,11 @@
 {{- $sets = append $sets (dict "root" $ "component" "node" "role" $.Values.nodes "set" .) }}
 {{- end }}
 
+{{- $acls := include "millrace.acls" . }}
 {{- $wanted := list }}
 {{- $data := dict "addresses" (include "millrace.nodeAddresses" .) }}
 {{- range $sets }}
+{{- $_ := set . "acls" $acls }}
 {{- $template := (include "millrace.statefulSet" (set . "revision" "") | fromYaml).spec.template }}
 {{- $manifest := include "millrace.statefulSet" (set . "revision" (toJson $template | sha256sum | trunc 16)) }}
 {{- $wanted = append $wanted (fromYaml $manifest) }}
