@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -121,6 +122,7 @@ NO_RETURN static void process_become(const char *path, char *const *argv, const 
     const int in = open("/dev/null", O_RDONLY);
     sigset_t none;
 
+    (void)fchmod(out, 0640); /* an existing log may be open to all, and names topics and users */
     signal(SIGPIPE, SIG_DFL);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);

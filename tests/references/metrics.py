@@ -113,6 +113,7 @@ class Cluster:
                      str(cluster_port()), '--set', 'offsets.topic.num.partitions=1',
                      '--set', 'group.initial.rebalance.delay.ms=0', '--set', f'audit.log.file={self.directory}/node',
                      '--set', 'schema.registry.listener=https://127.0.0.1:0',
+                     '--set', 'http.authentication=none', '--set-controller', 'http.authentication=none',
                      '--set', 'sasl.member.alternate.password=a-problem-to-export',
                      '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = wait_until('the HTTP listeners in the logs', SECONDS, self.logs_after_listening)

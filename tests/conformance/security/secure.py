@@ -27,7 +27,7 @@ class Secure:
         self.port = port
         self.bootstrap = f'127.0.0.1:{port}'
         command([MILLRACE, 'dev', 'up', '--secure', '--port', str(port), '--nodes', '1', '--controllers', '1', '--dir',
-                 self.directory], UP_SECONDS)
+                 self.directory, '--set', 'http.authentication=none'], UP_SECONDS)
         with open(os.path.join(self.directory, 'cluster'), encoding='utf-8') as file:
             self.password = dict(line.strip().split('=', 1) for line in file if '=' in line)['password.client']
 
