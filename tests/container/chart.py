@@ -512,7 +512,8 @@ def turns_acls_on_for_a_new_release_only():
     assert not has_acls(AUTH)
     release.uninstall()
     assert not has_acls(AUTH)
-    assert has_acls(AUTH | {"config": {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}})
+    authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+    assert has_acls(AUTH | {"config": {"authorizer.class.name": authorizer}})
     assert has_acls(AUTH)
     assert not has_acls({})
     assert has_acls(AUTH)

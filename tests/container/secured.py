@@ -2,6 +2,7 @@
 
 The servers are plain processes. Their standard error stands for a journal or an engine's log, and is not searched.
 """
+
 import contextlib
 import json
 import os
@@ -22,7 +23,10 @@ os.umask(0o022)
 TOPIC, GROUP, USER, RECORD = "merger-plans", "lawyers", "gwendolyn", "buy-initech"
 PASSWORD, MEMBER_PASSWORD, METRICS_PASSWORD = "hidden-user-4f1a", "hidden-member-77c0", "hidden-metrics-90be"
 MEMBER = ("member", MEMBER_PASSWORD)
-LOGIN = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="member" password="{MEMBER_PASSWORD}";'
+LOGIN = (
+    "org.apache.kafka.common.security.scram.ScramLoginModule required "
+    f'username="member" password="{MEMBER_PASSWORD}";'
+)
 NODE_HTTP, CONTROLLER_HTTP = f"{GATEWAY}:9644", f"{GATEWAY}:9645"
 
 
@@ -42,7 +46,9 @@ def new_keys(*names):
 
 
 def as_member(protocol, *lines):
-    text = "\n".join([f"security.protocol={protocol}", "sasl.mechanism=SCRAM-SHA-512", f"sasl.jaas.config={LOGIN}", *lines])
+    text = "\n".join(
+        [f"security.protocol={protocol}", "sasl.mechanism=SCRAM-SHA-512", f"sasl.jaas.config={LOGIN}", *lines]
+    )
     return "-X", "@" + private_file("member.conf", text)
 
 
@@ -58,8 +64,11 @@ def fill(*client):
 
 def wait_for_names(address, tls, login, names=(TOPIC,)):
     """Shows that the metrics have the names which a stranger must not get."""
-    wait_for(f"the names at {address}", lambda: all(name in http_ask(address, tls, "/metrics", login=login)[1]
-                                                    for name in names), 0.2)
+    wait_for(
+        f"the names at {address}",
+        lambda: all(name in http_ask(address, tls, "/metrics", login=login)[1] for name in names),
+        0.2,
+    )
 
 
 def expect_no_leak(folder, listener_count, *secrets):
@@ -101,7 +110,9 @@ def local_cluster():
     host.millrace("dev", "up", "--secure", "--registry", "--tiered", "--controllers", "1", "--nodes", "1", *place)
     try:
         fill("-X", f"@{folder}/cluster/client.properties")
-        member, client = re.search(r'password="([^"]+)" user_client="([^"]+)"', read(f"{folder}/cluster/node-1.properties")).groups()
+        member, client = re.search(
+            r'password="([^"]+)" user_client="([^"]+)"', read(f"{folder}/cluster/node-1.properties")
+        ).groups()
         wait_for_names("127.0.0.1:9644", False, ("client", client), (TOPIC, GROUP))
         expect_no_leak(folder, 5, member, client)
     finally:
@@ -120,8 +131,12 @@ def generated_cluster():
 
     def start(role):
         text = read(f"{folder}/cluster/hosts/m1.example/{role}.properties")
-        text = re.sub("/var/(lib|log)/millrace", folder, text).replace("/etc/millrace", f"{folder}/cluster/hosts/m1.example")
-        return server(role, [f"millrace-{role}", "--config", private_file(f"{role}.properties", text)], host.environment)
+        text = re.sub("/var/(lib|log)/millrace", folder, text).replace(
+            "/etc/millrace", f"{folder}/cluster/hosts/m1.example"
+        )
+        return server(
+            role, [f"millrace-{role}", "--config", private_file(f"{role}.properties", text)], host.environment
+        )
 
     with start("controller"), start("node"):
         fill("-X", f"@{folder}/cluster/member.conf")
@@ -136,16 +151,29 @@ def generated_cluster():
 
 
 def image_variables(protocols):
-    return {"KAFKA_LISTENERS": "CLIENTS://:9092,CONTROLLER://:9093", "KAFKA_ADVERTISED_LISTENERS": "CLIENTS://localhost:9092",
-            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": protocols, "KAFKA_SASL_JAAS_CONFIG": LOGIN, "KAFKA_HTTP_PORT": "9644",
-            "KAFKA_AUTHORIZER_CLASS_NAME": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    return {
+        "KAFKA_LISTENERS": "CLIENTS://:9092,CONTROLLER://:9093",
+        "KAFKA_ADVERTISED_LISTENERS": "CLIENTS://localhost:9092",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": protocols,
+        "KAFKA_SASL_JAAS_CONFIG": LOGIN,
+        "KAFKA_HTTP_PORT": "9644",
+        "KAFKA_AUTHORIZER_CLASS_NAME": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    }
 
 
 def image():
     folder, keys = host.folder("image"), new_keys("localhost")
-    Process(host, "server", image_variables("CONTROLLER:SASL_SSL,CLIENTS:SASL_SSL") | {
-        "KAFKA_SSL_KEYSTORE_LOCATION": f"{keys}/server.pem", "KAFKA_SSL_TRUSTSTORE_LOCATION": f"{keys}/tls.crt",
-        "KAFKA_SCHEMA_REGISTRY_LISTENER": "https://:8081", "KAFKA_LOG_DIRS": host.folder("image/data")}).wait_until_ready()
+    Process(
+        host,
+        "server",
+        image_variables("CONTROLLER:SASL_SSL,CLIENTS:SASL_SSL")
+        | {
+            "KAFKA_SSL_KEYSTORE_LOCATION": f"{keys}/server.pem",
+            "KAFKA_SSL_TRUSTSTORE_LOCATION": f"{keys}/tls.crt",
+            "KAFKA_SCHEMA_REGISTRY_LISTENER": "https://:8081",
+            "KAFKA_LOG_DIRS": host.folder("image/data"),
+        },
+    ).wait_until_ready()
     client = as_member("SASL_SSL", f"ssl.ca.location={keys}/tls.crt")
     fill(*client)
     wait_for_names(NODE_HTTP, True, MEMBER, (TOPIC, GROUP))
@@ -158,9 +186,11 @@ def controller_with_an_open_listener():
     """Its metrics name the topics, which the nodes hide. The node has a key only for its one listener."""
     keys = new_keys("localhost")
     variables = image_variables("CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL") | {
-        "KAFKA_LISTENERS": "CLIENTS://:9092,CONTROLLER://localhost:9093", "KAFKA_HTTP_METRICS_PASSWORD": METRICS_PASSWORD,
+        "KAFKA_LISTENERS": "CLIENTS://:9092,CONTROLLER://localhost:9093",
+        "KAFKA_HTTP_METRICS_PASSWORD": METRICS_PASSWORD,
         "KAFKA_LISTENER_NAME_CLIENTS_SSL_KEYSTORE_LOCATION": f"{keys}/server.pem",
-        "KAFKA_SSL_TRUSTSTORE_LOCATION": f"{keys}/tls.crt"}
+        "KAFKA_SSL_TRUSTSTORE_LOCATION": f"{keys}/tls.crt",
+    }
     client = as_member("SASL_SSL", f"ssl.ca.location={keys}/tls.crt")
     Process(host, "server", variables).wait_until_ready()
     fill(*client)
@@ -169,13 +199,17 @@ def controller_with_an_open_listener():
         status, text = http_ask(address, tls, "/metrics")
         assert status == 401 and TOPIC not in text
     described = host.millrace(*client, "config", "get", "node", "1", "--all").stdout
-    assert re.search(r"http\.authentication +\w+ +basic", described) and re.search(r"http\.ssl\.enable +\w+ +true", described)
+    assert re.search(r"http\.authentication +\w+ +basic", described) and re.search(
+        r"http\.ssl\.enable +\w+ +true", described
+    )
     assert METRICS_PASSWORD not in described
     generated = host.millrace(*client, "generate", "prometheus").stdout
     assert "basic_auth" in generated and "scheme: https" in generated
     host.clear()
 
-    Process(host, "server", variables | {"KAFKA_HTTP_AUTHENTICATION": "none", "KAFKA_HTTP_SSL_ENABLE": "false"}).wait_until_ready()
+    Process(
+        host, "server", variables | {"KAFKA_HTTP_AUTHENTICATION": "none", "KAFKA_HTTP_SSL_ENABLE": "false"}
+    ).wait_until_ready()
     assert [http_ask(address, False, "/metrics")[0] for address in (NODE_HTTP, CONTROLLER_HTTP)] == [200, 200]
     assert http_ask(CONTROLLER_HTTP, False, "/api/v1/topics")[0] == 401
 
@@ -185,13 +219,28 @@ def pod(statefulset, folder, mounts):
     name = statefulset["metadata"]["name"] + "-0"
     container = statefulset["spec"]["template"]["spec"]["containers"][0]
     home = host.folder(f"chart/{name}")
-    script = (container["command"][2].replace("$$", "$").replace("/tmp/", f"{home}/").replace("/etc/millrace", mounts)
-              .replace("/etc/kafka/docker/run", f"sh {ROOT}/deploy/container/run"))
-    given = {"POD_NAME": name, "POD_IP": GATEWAY, "KAFKA_MACHINE_NAME": "m1", "NODE_ADDRESSES": "",
-             "KAFKA_HTTP_METRICS_PASSWORD": METRICS_PASSWORD}
+    script = (
+        container["command"][2]
+        .replace("$$", "$")
+        .replace("/tmp/", f"{home}/")
+        .replace("/etc/millrace", mounts)
+        .replace("/etc/kafka/docker/run", f"sh {ROOT}/deploy/container/run")
+    )
+    given = {
+        "POD_NAME": name,
+        "POD_IP": GATEWAY,
+        "KAFKA_MACHINE_NAME": "m1",
+        "NODE_ADDRESSES": "",
+        "KAFKA_HTTP_METRICS_PASSWORD": METRICS_PASSWORD,
+    }
     variables = {each["name"]: each["value"] if "value" in each else given[each["name"]] for each in container["env"]}
-    return server(name, ["sh", "-c", script, "sh", *container["args"]], host.environment | variables | {
-        "HOME": home, "KAFKA_LOG_DIRS": host.folder(f"{os.path.basename(folder)}/{name}/data")})
+    return server(
+        name,
+        ["sh", "-c", script, "sh", *container["args"]],
+        host.environment
+        | variables
+        | {"HOME": home, "KAFKA_LOG_DIRS": host.folder(f"{os.path.basename(folder)}/{name}/data")},
+    )
 
 
 def chart():
@@ -200,14 +249,23 @@ def chart():
     shutil.copy(f"{mounts}/tls/tls.crt", f"{mounts}/tls/ca.crt")
     write(f"{mounts}/auth/password", MEMBER_PASSWORD)
     host.publish([(f"kafka-{role}-0.{domain}", GATEWAY) for role in ("controller", "node")])
-    values = BASE | {"tls": {"secret": "tls"}, "auth": {"secret": "auth"}, "schemaRegistry": {"enabled": True},
-                     "metrics": {"podMonitor": {"enabled": True}}, "controllers": {"replicas": 1},
-                     "nodes": {"replicas": 1}, "dnsCacheSeconds": 0}
-    rendered = run(f"{TOOLS}/helm", "template", "kafka", CHART, "--values", "-", input=json.dumps(values),
-                   env=host.environment).stdout
+    values = BASE | {
+        "tls": {"secret": "tls"},
+        "auth": {"secret": "auth"},
+        "schemaRegistry": {"enabled": True},
+        "metrics": {"podMonitor": {"enabled": True}},
+        "controllers": {"replicas": 1},
+        "nodes": {"replicas": 1},
+        "dnsCacheSeconds": 0,
+    }
+    rendered = run(
+        f"{TOOLS}/helm", "template", "kafka", CHART, "--values", "-", input=json.dumps(values), env=host.environment
+    ).stdout
     items = {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(rendered) if item}
-    with (pod(items["StatefulSet", "kafka-controller"], folder, mounts),
-          pod(items["StatefulSet", "kafka-node"], folder, mounts)):
+    with (
+        pod(items["StatefulSet", "kafka-controller"], folder, mounts),
+        pod(items["StatefulSet", "kafka-node"], folder, mounts),
+    ):
         node = f"kafka-node-0.{domain}"
         client = ("-b", f"{node}:9092", *as_member("SASL_SSL", f"ssl.ca.location={mounts}/tls/ca.crt"))
         fill(*client)

@@ -32,7 +32,7 @@ has "$voters" "0 $(echo "$CONTROLLERS" | tr , '\n' | wc -l)" ||
 
 if [ "${ACLS:-}" = assumed ] && lacks_acls; then
     refuse "this release has no ACLs, and these values would turn them on and lock its applications out.
-Set auth.acls=false to keep it as it is. To turn them on, see docs/kubernetes.md."
+Set auth.acls=false to keep it as it is. To turn them on, see docs/chart-reference.md."
 fi
 
 [ "$1" != drain ] || can_read_data || refuse "$said"
