@@ -4,6 +4,7 @@
 #include "cli/dev/dev_files.h"
 #include "cli/dev/dev_registry.h"
 #include "cli/text/text.h"
+#include "common/config/members.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -147,16 +148,18 @@ bool dev_report_moved(const struct dev_cluster *cluster)
 }
 
 /* The address of the console of the controller with these properties; "" if it has none. */
-static void console_address(struct string lines, char *address, size_t size)
+static void console_address(struct string lines, bool secure, char *address, size_t size)
 {
     const struct string port = properties_find(lines, "http.port");
     const struct string host = properties_find(lines, "http.host");
     const bool named = host.size > 0 && !string_is(host, "0.0.0.0") && memchr(host.data, ':', host.size) == NULL;
+    const struct string tls = properties_find(lines, "http.ssl.enable");
+    const bool https =
+        tls.data != NULL ? string_is(tls, "true") : secure && host.data != NULL && !members_host_is_loopback(host);
 
     address[0] = '\0';
     if (port.size > 0 && !string_is(port, "0") && !string_is(properties_find(lines, "console.enable"), "false")) {
-        (void)snprintf(address, size, "http%s://%.*s:%.*s/",
-                       string_is(properties_find(lines, "http.ssl.enable"), "true") ? "s" : "",
+        (void)snprintf(address, size, "http%s://%.*s:%.*s/", https ? "s" : "",
                        STRING_ARGS(named ? host : STRING(DEV_HOST)), STRING_ARGS(port));
     }
 }
@@ -171,7 +174,7 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
     const struct string properties = controller_properties(cluster, text);
     const struct string store = properties_find(properties, "remote.storage.url");
 
-    console_address(properties, console, sizeof(console));
+    console_address(properties, cluster->secure, console, sizeof(console));
     buffer_init(&nodes);
     buffer_init(&controllers);
     dev_cluster_addresses(cluster, DEV_NODE, &nodes);
