@@ -181,7 +181,8 @@ def the_page_sets_it_up(site):
               'required ssl.truststore.location="/etc/millrace/authority.pem";\n')
     for role, added in (('controller', lines), ('node', '')):
         file = host / f'{role}.properties'
-        file.write_text(site.local(file.read_text() + added))
+        # HTTPS is the default only off loopback.
+        file.write_text(site.local(file.read_text() + 'http.ssl.enable=true\n' + added))
         server = ServerProcess([f'{MILLRACE}-{role}', '--config', file], env=site.environment)
         site.stack.callback(site.stack.enter_context(server).stop)
     for file in (site.home / 'cluster/member.conf', *site.home.glob('.config/millrace/**/prod*')):
