@@ -1,4 +1,5 @@
-/* Finds the addresses of servers in the profile of a local cluster. */
+/* Looks up keys in the files that Millrace itself writes, one "key=value" a line: those of a local cluster, and
+ * meta.properties. A user's file needs common/config/properties.h. */
 #ifndef CLI_ADDRESS_H
 #define CLI_ADDRESS_H
 

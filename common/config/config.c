@@ -150,6 +150,17 @@ static struct config_entry *config_find_own(struct config *config, struct string
     return (struct config_entry *)(uintptr_t)config_find(config, name);
 }
 
+void config_set_default(struct config *config, const char *name, struct config_value value)
+{
+    struct config_entry *entry = config_find_own(config, string_of(name));
+
+    ASSERT(entry != NULL && config->inputs != NULL);
+    entry->standard = value;
+    if (entry->source == CONFIG_SOURCE_DEFAULT) {
+        entry->value = value;
+    }
+}
+
 static void config_note(struct config *config, enum warning_kind kind, struct string name)
 {
     struct buffer *noted = &config->noted[kind];

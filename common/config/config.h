@@ -93,6 +93,8 @@ char *const *config_environment(const struct config *config);
 /* For a schema's `check`, while the config is being read. */
 /* Whether `status` is OK. If not, `problem` is reported and the config will be refused. */
 bool config_passes(struct config *config, enum status status, const struct config_problem *problem);
+/* Replaces the default of a key of the schema. The texts of `value` must outlive the config. */
+void config_set_default(struct config *config, const char *name, struct config_value value);
 /* Whether an invalid value was given for the key: a rule that depends on it would only report a consequence. */
 bool config_is_refused(const struct config *config, const char *name);
 /* The disk on which to check the files of keys and certificates; NULL: they are not to be opened. */

@@ -1,7 +1,6 @@
 /* See http_access.h. */
 #include "common/config/http_access.h"
 
-#include "common/base/assert.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/oauth_config.h"
@@ -37,28 +36,16 @@ static const struct config_listener *first_encrypted_listener(const struct confi
     return NULL;
 }
 
-/* The config is still being read, so its entries may change. */
-static void replace_default(struct config *config, const char *key, struct config_value value)
-{
-    struct config_entry *entry = (struct config_entry *)(uintptr_t)config_find(config, string_of(key));
-
-    ASSERT(entry != NULL);
-    entry->standard = value;
-    if (entry->source == CONFIG_SOURCE_DEFAULT) {
-        entry->value = value;
-    }
-}
-
 void http_access_derive_defaults(struct config *config, struct arena *arena)
 {
     if (!http_access_is_exposed(config)) {
         return;
     }
     if (listeners_authenticate(config, arena)) {
-        replace_default(config, HTTP_AUTHENTICATION, (struct config_value){.text = STRING("basic")});
+        config_set_default(config, HTTP_AUTHENTICATION, (struct config_value){.text = STRING("basic")});
     }
     if (first_encrypted_listener(config, arena) != NULL) {
-        replace_default(config, "http.ssl.enable", (struct config_value){.text = STRING("true"), .integer = 1});
+        config_set_default(config, "http.ssl.enable", (struct config_value){.text = STRING("true"), .integer = 1});
     }
 }
 
