@@ -4,10 +4,10 @@
 #include "cli/client/configs.h"
 #include "cli/diagnose/diagnose_commands.h"
 #include "cli/diagnose/inventory.h"
+#include "cli/diagnose/metrics_page.h"
 #include "cli/diagnose/redact.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
-#include "common/runtime/download.h"
 #include "common/wire/error.h"
 
 #include <errno.h>
@@ -18,8 +18,6 @@
 
 /* For each request, unless --timeout is given. */
 #define TIMEOUT_DEFAULT_MS 5000
-#define METRICS_TIMEOUT_MS 3000
-#define METRICS_BYTES_MAX ((size_t)8 << 20)
 #define TOPICS_DESCRIBED_MAX 200
 #define WORDS_MAX 3
 #define SOURCE_FILE 4
@@ -111,23 +109,14 @@ static void write_lines(struct json_writer *json, const char *name, struct bytes
     json_end_array(json);
 }
 
-static void add_metrics(struct bundle *bundle, const struct member *member, int32_t port)
+static void add_metrics(struct bundle *bundle, const struct member *member, int32_t port,
+                        const struct setup_listener *http)
 {
-    struct address address = member->server->address;
-    char problem[DOWNLOAD_PROBLEM_MAX] = "the page is not a Millrace server's";
-    char url[ADDRESS_TEXT_MAX + sizeof("http:///metrics")];
-    char name[ADDRESS_TEXT_MAX];
-    const bool cancelled = false;
-    const struct download download = {
-        .url = url, .size_max = METRICS_BYTES_MAX, .timeout_ms = METRICS_TIMEOUT_MS, .cancelled = &cancelled};
+    char problem[DOWNLOAD_PROBLEM_MAX];
     struct buffer page;
 
-    address.port = (uint16_t)port;
-    (void)snprintf(url, sizeof(url), "http://%s/metrics", address_print(&address, name));
     buffer_init(&page);
-    /* Another program may have the port. */
-    if (runtime_download(&download, &page, problem) && page.size > 0 &&
-        memmem(page.data, page.size, "millrace_", strlen("millrace_")) != NULL) {
+    if (metrics_page_fetch(member->server, (uint16_t)port, http, &page, problem)) {
         json_member_text(begin_part(bundle, "metrics"), "server", member->name);
         write_lines(&bundle->cli->writer, "lines", buffer_bytes(&page));
         cli_json_end(bundle->cli);
@@ -167,7 +156,8 @@ static void add_server(struct bundle *bundle, const struct member *member)
         write_lines(json, "log", body->self->log);
         cli_json_end(bundle->cli);
         if (body->self->http_port > 0) {
-            add_metrics(bundle, member, body->self->http_port);
+            add_metrics(bundle, member, body->self->http_port,
+                        body->self->setup_count > 0 ? &body->self->setup->http : NULL);
         }
     }
     reply_deinit(&reply);

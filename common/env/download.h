@@ -10,6 +10,8 @@ struct download {
     const char *url;
     const char *authorities; /* PEM file with the trusted CA certificates; NULL: the system's */
     const char *token;       /* is sent as "Authorization: Bearer"; NULL: none */
+    const char *user;        /* with `password`, for basic authentication; NULL: none */
+    const char *password;
     size_t size_max;         /* bytes */
     uint32_t timeout_ms;     /* for the whole transfer */
     const bool *cancelled;   /* read atomically; once it is true, the transfer fails within about a second */

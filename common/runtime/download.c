@@ -34,6 +34,12 @@ static bool set_token(const struct libcurl *curl, CURL *handle, const char *toke
                              curl->set(handle, CURLOPT_XOAUTH2_BEARER, token) == CURLE_OK);
 }
 
+static bool set_login(const struct libcurl *curl, CURL *handle, const struct download *download)
+{
+    return download->user == NULL || (curl->set(handle, CURLOPT_USERNAME, download->user) == CURLE_OK &&
+                                      curl->set(handle, CURLOPT_PASSWORD, download->password) == CURLE_OK);
+}
+
 bool runtime_download(const struct download *download, struct buffer *body, char problem[DOWNLOAD_PROBLEM_MAX])
 {
     struct transfer transfer = {.download = download, .body = body};
@@ -55,6 +61,7 @@ bool runtime_download(const struct download *download, struct buffer *body, char
     problem[0] = '\0';
     handle = curl.init();
     if (handle != NULL && libcurl_prepare(&curl, handle, &common) && set_token(&curl, handle, download->token) &&
+        set_login(&curl, handle, download) &&
         curl.set(handle, CURLOPT_TIMEOUT_MS, (long)download->timeout_ms) == CURLE_OK) {
         code = curl.perform(handle);
         (void)curl.get(handle, CURLINFO_RESPONSE_CODE, &response);
