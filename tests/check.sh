@@ -38,7 +38,7 @@
 #   ordinary      a team's year under load: an upgrade, reboots, new disks and addresses, a failover, a restore
 #   tsan          servers with four loops under ThreadSanitizer: the part smoke, and some of conformance
 #   chart         what the Helm chart renders and refuses, and which servers its hooks stop; no pod runs. Also that
-#                 a secured cluster leaks nothing, whichever way it is started
+#                 a secured cluster leaks nothing, whichever way it is started, and `millrace server`
 #
 # The shorter forms of `ci`, which also runs only a third of conformance and of hostile:
 #   short_search  the part search with 150 of the simulator's fixed seeds, and those that once failed
@@ -484,13 +484,13 @@ part_s3() { run_counted s3 tests/conformance/run.sh tiering_s3; }
 part_container() {
     run_one container-tools deploy/packages.sh container
     run_counted container tests/container/run.sh build/release image
-    run_counted container-launcher tests/container/run.sh build/release launcher
 }
 
 part_chart() {
     run_one chart-tools deploy/packages.sh chart
     run_counted chart tests/container/run.sh build/release chart
     run_counted chart-hooks tests/container/run.sh build/release hooks
+    run_counted launcher tests/container/run.sh build/release launcher
     run_counted secured tests/container/run.sh build/release secured
 }
 

@@ -84,6 +84,11 @@ def expect_no_leak(folder, listener_count, *secrets):
     assert not leaks, "\n".join(f"{place}: {words}" for place, words in leaks.items())
 
 
+def expect_metrics_in_bundle(*client):
+    lines = [json.loads(line) for line in host.millrace(*client, "bundle", "-f", "-").stdout.splitlines()]
+    assert sum(line.get("part") == "metrics" for line in lines) == 2, [line for line in lines if "what" in line]
+
+
 def expect_open_probes():
     for address in (NODE_HTTP, CONTROLLER_HTTP):
         for tls in (False, True):
@@ -115,6 +120,7 @@ def local_cluster():
         ).groups()
         wait_for_names("127.0.0.1:9644", False, ("client", client), (TOPIC, GROUP))
         expect_no_leak(folder, 5, member, client)
+        expect_metrics_in_bundle("-X", f"@{folder}/cluster/client.properties", "-b", "127.0.0.1", "-C", "127.0.0.1")
     finally:
         host.millrace("dev", "down", *place)
 
@@ -143,6 +149,7 @@ def generated_cluster():
         wait_for_names(NODE_HTTP, True, scraper, (TOPIC, GROUP))
         wait_for_names(CONTROLLER_HTTP, True, scraper)
         expect_no_leak(folder, 5, *passwords.values())
+        expect_metrics_in_bundle("-X", f"@{folder}/cluster/member.conf", "-b", "m1.example", "-C", "m1.example")
         # The password of Prometheus opens nothing else.
         assert http_ask(CONTROLLER_HTTP, True, "/api/v1/topics", login=scraper)[0] == 401
         assert http_ask(f"{GATEWAY}:8081", True, "/subjects", login=scraper)[0] == 401
@@ -247,7 +254,7 @@ def chart():
     folder, domain = host.folder("chart"), "kafka-pods.default.svc.cluster.local"
     mounts = os.path.dirname(new_keys(f"*.{domain}"))
     shutil.copy(f"{mounts}/tls/tls.crt", f"{mounts}/tls/ca.crt")
-    write(f"{mounts}/auth/password", MEMBER_PASSWORD)
+    write(f"{mounts}/auth/password", MEMBER_PASSWORD + '\\n"${env:HOME}')  # The scripts must escape these.
     host.publish([(f"kafka-{role}-0.{domain}", GATEWAY) for role in ("controller", "node")])
     values = BASE | {
         "tls": {"secret": "tls"},
@@ -267,8 +274,9 @@ def chart():
         pod(items["StatefulSet", "kafka-node"], folder, mounts),
     ):
         node = f"kafka-node-0.{domain}"
-        client = ("-b", f"{node}:9092", *as_member("SASL_SSL", f"ssl.ca.location={mounts}/tls/ca.crt"))
-        fill(*client)
+        profile = f"{folder}/kafka-node-0/.config/millrace/profile"
+        wait_for("the pod's profile", lambda: os.path.exists(profile) and "sasl.password" in read(profile))
+        fill("-b", f"{node}:9092", "-X", f"@{profile}")
         scraper = ("prometheus", METRICS_PASSWORD)
         wait_for_names(NODE_HTTP, True, scraper, (TOPIC, GROUP))
         name = items["PodMonitor", "kafka"]["spec"]["podMetricsEndpoints"][0]["tlsConfig"]["serverName"]

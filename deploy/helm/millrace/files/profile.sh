@@ -4,6 +4,9 @@
 set -eu
 # Process 1 ignores a signal that it does not handle, so a pod that is deleted now would use up its grace period.
 trap 'exit 143' TERM
+# Prints a password's file so that no part of it is taken for a placeholder.
+# shellcheck disable=SC2016
+read_password() { sed 's/\${/${$}{/g' "$1"; }
 mkdir -p "$HOME/.config/millrace"
 (
     umask 077
@@ -18,7 +21,7 @@ mkdir -p "$HOME/.config/millrace"
         fi
         if [ -f /etc/millrace/auth/password ]; then
             printf 'sasl.mechanism=SCRAM-SHA-512\nsasl.username=%s\nsasl.password=%s\n' "$MEMBER" \
-                "$(cat /etc/millrace/auth/password)"
+                "$(read_password /etc/millrace/auth/password | sed 's/\\/&&/g')"
         fi
     } >"$HOME/.config/millrace/profile"
 )

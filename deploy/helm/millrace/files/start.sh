@@ -15,12 +15,12 @@ if [ -n "${EXTERNAL_HOST:-}" ]; then
 fi
 
 if [ -f /etc/millrace/auth/password ]; then
-    password=$(sed 's/[\\"]/\\&/g' /etc/millrace/auth/password)
+    password=$(read_password /etc/millrace/auth/password | sed 's/[\\"]/\\&/g')
     module=org.apache.kafka.common.security.scram.ScramLoginModule
     export KAFKA_SASL_JAAS_CONFIG="$module required username=\"$MEMBER\" password=\"$password\";"
 fi
 if [ -f /etc/millrace/auth-alternate/password ]; then
-    KAFKA_SASL_MEMBER_ALTERNATE_PASSWORD=$(cat /etc/millrace/auth-alternate/password)
+    KAFKA_SASL_MEMBER_ALTERNATE_PASSWORD=$(read_password /etc/millrace/auth-alternate/password)
     export KAFKA_SASL_MEMBER_ALTERNATE_PASSWORD
 fi
 
