@@ -292,7 +292,9 @@ static bool all_caught_up(const struct mirror_view *view, bool *hopeless)
     }
     /* Until the comparison is complete, group offsets may be missing. The source of a promoted link may be gone. */
     for (size_t i = 0; i < view->link_count; i++) {
-        all = all && (view->links[i].figures.verdict != MIRROR_VERDICT_CAUGHT_UP ||
+        const enum mirror_verdict verdict = view->links[i].figures.verdict;
+
+        all = all && (verdict == MIRROR_VERDICT_PROMOTED || verdict > MIRROR_VERDICT_CAUGHT_UP ||
                       view->links[i].differences.state == MIRROR_COMPARISON_CURRENT);
     }
     return all;

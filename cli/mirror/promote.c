@@ -318,7 +318,7 @@ static void print_risks(const struct mirror_run *run)
     char time[DURATION_TEXT_MAX];
     struct table table;
 
-    table_init(&table, "TOPIC PARTITION> END> MISSING> SOURCE-SEEN> OPEN-TRANSACTIONS>");
+    table_init(&table, "TOPIC PARTITION> END> KNOWN-MISSING> SOURCE-SEEN> OPEN-TRANSACTIONS>");
     for (size_t i = 0; i < view->topic_count; i++) {
         const struct mirror_topic *topic = view->topics[i].stored;
 

@@ -23,11 +23,14 @@ void mirror_append_summary(struct buffer *out, const struct mirror_link_view *li
     buffer_append_format(out, "%.*s: %s, %d partition%s", STRING_ARGS(link->stored->name),
                          mirror_verdict_text(figures->verdict), figures->partitions, plural_s(figures->partitions));
     if (figures->partitions == 0 || figures->verdict == MIRROR_VERDICT_PROMOTED ||
-        figures->verdict == MIRROR_VERDICT_STRANDED) {
+        figures->verdict == MIRROR_VERDICT_DELETED || figures->verdict == MIRROR_VERDICT_STRANDED) {
         return;
     }
     if (figures->lag_records < 0) {
         buffer_append_format(out, ", lag unknown");
+        if (figures->lag_ms > 0) {
+            buffer_append_format(out, ", %s behind", duration_round(figures->lag_ms, time));
+        }
         return;
     }
     buffer_append_format(out, ", lag %" PRId64 " record%s", figures->lag_records, plural_s(figures->lag_records));

@@ -1,6 +1,8 @@
 /* See status.h. */
 #include "common/mirror/status.h"
 
+#include "common/base/integers.h"
+
 #include <stdlib.h>
 
 #define UNKNOWN (-1)
@@ -161,6 +163,20 @@ static bool is_nearly_caught_up(const struct mirror_figures *figures)
            seconds_left <= MIRROR_CAUGHT_UP_MS / 1000;
 }
 
+static bool source_is_fresh(const struct mirror_partition_status *live)
+{
+    return live->source_age_ms >= 0 && live->source_age_ms <= MIRROR_SOURCE_FRESH_MS;
+}
+
+/* Whether the source's last known end still tells the lag. A paused or throttled leader asks the source less often. */
+static bool lag_is_current(const struct mirror_topic *topic, const struct mirror_partition_status *live)
+{
+    const bool asks_rarely = topic->state == MIRROR_PAUSED || live->throttled;
+    const bool silent = !asks_rarely && live->source_age_ms > MIRROR_SOURCE_SILENT_MS;
+
+    return source_is_fresh(live) && live->waiting.size == 0 && !(silent && live->end_offset >= live->source_end);
+}
+
 static enum mirror_verdict copy_verdict(const struct mirror_topic *topic, const struct mirror_partition_view *partition)
 {
     const struct mirror_figures *figures = &partition->figures;
@@ -174,7 +190,7 @@ static enum mirror_verdict copy_verdict(const struct mirror_topic *topic, const 
     if (partition->live.waiting.size > 0) {
         return MIRROR_VERDICT_STALLED;
     }
-    if (figures->lag_records == UNKNOWN) {
+    if (figures->last_lag_records == UNKNOWN || !source_is_fresh(&partition->live)) {
         return MIRROR_VERDICT_UNKNOWN;
     }
     if (topic->state == MIRROR_PROMOTING) {
@@ -200,10 +216,16 @@ static void recall_offsets(const struct mirror_topic *topic, struct mirror_parti
     }
 }
 
+static void forget_lag(struct mirror_figures *figures)
+{
+    figures->lag_records = UNKNOWN;
+    figures->lag_ms = UNKNOWN;
+}
+
 static void derive_partition(const struct mirror_topic *topic, struct mirror_partition_view *partition)
 {
     const struct mirror_partition_status *live = &partition->live;
-    const bool fresh = live->source_age_ms >= 0 && live->source_age_ms <= MIRROR_SOURCE_FRESH_MS;
+    const bool current = lag_is_current(topic, live);
     struct mirror_figures *figures = &partition->figures;
 
     *figures = (struct mirror_figures){
@@ -214,13 +236,14 @@ static void derive_partition(const struct mirror_topic *topic, struct mirror_par
     }
     if (partition->stored.stop == MIRROR_STOP_DELETED) {
         figures->verdict = MIRROR_VERDICT_DELETED;
+        forget_lag(figures);
         return;
     }
     figures->stopped = partition->stored.stop != MIRROR_STOP_NONE;
     figures->undrained = topic->state == MIRROR_PROMOTING && live->drained_generation != topic->generation;
     figures->last_lag_records = distance(live->end_offset, live->source_end);
-    figures->lag_records = fresh ? figures->last_lag_records : UNKNOWN;
-    figures->lag_ms = fresh ? live->lag_ms : UNKNOWN;
+    figures->lag_records = current ? figures->last_lag_records : UNKNOWN;
+    figures->lag_ms = current ? live->lag_ms : int64_max(live->lag_ms, live->source_age_ms);
     figures->copied_records = distance(live->start_offset, live->end_offset);
     figures->records_per_second = live->records_per_second;
     figures->bytes_per_second = live->bytes_per_second;
@@ -240,17 +263,26 @@ static void escalate(struct mirror_figures *figures, enum mirror_verdict verdict
     figures->verdict = verdict > figures->verdict ? verdict : figures->verdict;
 }
 
+/* Must precede the escalation of the total's verdict, which tells whether it has a part with a source topic yet. */
+static void add_lag(struct mirror_figures *total, const struct mirror_figures *part)
+{
+    if (total->verdict <= MIRROR_VERDICT_DELETED && part->verdict >= total->verdict) {
+        total->lag_records = part->lag_records;
+        total->lag_ms = part->lag_ms;
+    } else if (part->verdict > MIRROR_VERDICT_DELETED) {
+        add_figure(&total->lag_records, part->lag_records);
+        total->lag_ms = total->lag_ms < 0 || part->lag_ms < 0 ? UNKNOWN : int64_max(total->lag_ms, part->lag_ms);
+    }
+}
+
 void mirror_figures_add(struct mirror_figures *total, const struct mirror_figures *part)
 {
+    add_lag(total, part);
     escalate(total, part->verdict);
     total->partitions += part->partitions;
     total->unreported += part->unreported;
     total->stopped += part->stopped;
     total->undrained += part->undrained;
-    if (total->lag_ms >= 0 && (part->lag_ms < 0 || part->lag_ms > total->lag_ms)) {
-        total->lag_ms = part->lag_ms;
-    }
-    add_figure(&total->lag_records, part->lag_records);
     add_figure(&total->last_lag_records, part->last_lag_records);
     add_figure(&total->copied_records, part->copied_records);
     add_figure(&total->records_per_second, part->records_per_second);
@@ -300,8 +332,8 @@ static void derive(const struct mirror_view *view)
         struct mirror_link_view *link = &view->links[i];
         const bool cut_over = link->stored->sealed && link->figures.verdict <= MIRROR_VERDICT_DELETED;
 
-        if (link->figures.verdict == MIRROR_VERDICT_DELETED) {
-            link->figures.verdict = cut_over ? MIRROR_VERDICT_PROMOTED : MIRROR_VERDICT_CAUGHT_UP;
+        if (cut_over) {
+            link->figures.verdict = MIRROR_VERDICT_PROMOTED;
         }
         if (link->differences.unaccepted > 0) {
             escalate(&link->figures, MIRROR_VERDICT_DIFFERS);
@@ -311,6 +343,7 @@ static void derive(const struct mirror_view *view)
         }
         if (link->figures.partitions == 0) {
             escalate(&link->figures, MIRROR_VERDICT_CAUGHT_UP);
+            forget_lag(&link->figures);
         }
         if (link->differences.state == MIRROR_COMPARISON_UNKNOWN) {
             escalate(&link->figures, MIRROR_VERDICT_UNKNOWN);

@@ -5,15 +5,18 @@
 
 #include "common/mirror/differences.h"
 
-/* A leader's knowledge of the source's end counts as current for so long. */
+/* A leader that has not heard from the source for so long needs an operator's attention. */
 #define MIRROR_SOURCE_FRESH_MS 30000
+/* A leader that fetches without a limit hears from the source every second. After this long it no longer claims that
+ * it lacks nothing. */
+#define MIRROR_SOURCE_SILENT_MS 10000
 /* A copy with no more lag, and no more time left, counts as caught up. */
 #define MIRROR_CAUGHT_UP_MS 5000
 
 /* In ascending order of urgency. That of a topic or link is the most urgent among its parts. */
 enum mirror_verdict {
     MIRROR_VERDICT_PROMOTED,
-    MIRROR_VERDICT_DELETED, /* the source's topic is gone, and the mirror keeps its records; never of a link */
+    MIRROR_VERDICT_DELETED, /* the source's topic is gone, and the mirror keeps its records */
     MIRROR_VERDICT_CAUGHT_UP,
     MIRROR_VERDICT_CATCHING_UP,
     MIRROR_VERDICT_PROMOTING,
@@ -25,16 +28,17 @@ enum mirror_verdict {
     MIRROR_VERDICT_STOPPED
 };
 
-/* Of a partition, or the total of a topic or link. Promoted partitions have no lag. */
+/* Of a partition, or the total of a topic or link. Promoted partitions have no lag. The lag of a partition whose source
+ * is deleted is unknown, and is left out of a total that has other parts. */
 struct mirror_figures {
     enum mirror_verdict verdict;
     int32_t partitions;
     int32_t unreported;      /* partitions whose leader has not reported */
     int32_t stopped;         /* without those whose source is deleted */
     int32_t undrained;       /* partitions that keep a promotion from completing */
-    int64_t lag_records;     /* in offsets; unknown unless the source's end is current */
+    int64_t lag_records;     /* in offsets; unknown unless the leader is in contact with the source */
     int64_t last_lag_records; /* the same when the source last responded, however long ago: what a failover may lose */
-    int64_t lag_ms;          /* the maximum */
+    int64_t lag_ms;          /* the maximum; without contact, at least the time since the source last responded */
     int64_t copied_records;  /* offsets between the copy's start and its end */
     int64_t records_per_second;
     int64_t bytes_per_second;

@@ -118,8 +118,9 @@ static void measure_partitions(const struct mirror_view *view, const struct mirr
             }
         }
     }
-    metrics->values[LINK_LAG_RECORDS] = led.lag_records;
-    metrics->values[LINK_LAG_MS] = led.lag_ms;
+    /* A 0 from a node that leads nothing would be the link's whole sum while the leaders do not know their lag. */
+    metrics->values[LINK_LAG_RECORDS] = led.partitions > 0 ? led.lag_records : -1;
+    metrics->values[LINK_LAG_MS] = led.partitions > 0 ? led.lag_ms : -1;
     metrics->values[LINK_LOST_RECORDS] = led.lost_records;
     metrics->values[LINK_GROUPS_AGE_MS] = has_mirrors ? link->agent.groups_age_ms : -1;
 }

@@ -128,6 +128,63 @@ static void what_nobody_has_seen_is_unknown(void **state)
     arena_deinit(&scene.arena);
 }
 
+static void a_mirror_without_contact_has_no_lag_of_zero(void **state UNUSED)
+{
+    struct scene scene;
+    struct mirror_figures figures;
+
+    scene_init(&scene);
+    scene.partitions[1].waiting = STRING("connection refused");
+    scene.partitions[1].source_age_ms = 4000;
+    figures = link_figures(&scene);
+    assert_int_equal(figures.lag_records, -1);
+    assert_int_equal(figures.lag_ms, 4000);
+    assert_int_equal(mirror_progress_percent(&figures), -1);
+    assert_int_equal(mirror_seconds_left(&figures), -1);
+
+    /* A source that drops packets causes no error until the fetch times out. */
+    scene.partitions[1].waiting = STRING("");
+    scene.partitions[1].source_age_ms = 12000;
+    figures = link_figures(&scene);
+    assert_int_equal(figures.verdict, MIRROR_VERDICT_CATCHING_UP);
+    assert_int_equal(figures.lag_records, -1);
+    assert_int_equal(figures.lag_ms, 12000);
+    scene.partitions[1].throttled = true;
+    assert_int_equal(link_figures(&scene).lag_records, 0);
+    scene.partitions[1].source_age_ms = 90000;
+    figures = link_figures(&scene);
+    assert_int_equal(figures.verdict, MIRROR_VERDICT_UNKNOWN);
+    assert_int_equal(figures.lag_ms, 90000);
+    arena_deinit(&scene.arena);
+}
+
+static void a_link_without_a_live_topic_is_not_caught_up(void **state UNUSED)
+{
+    struct mirror_partition stored[2];
+    struct scene scene;
+
+    scene_init(&scene);
+    for (int32_t i = 0; i < 2; i++) {
+        mirror_partition_init(&stored[i]);
+        stored[i].index = i;
+        stored[i].stop = MIRROR_STOP_DELETED;
+        scene.partitions[i].source_end = 107;
+    }
+    scene.topic.partitions_count = 1;
+    for (int32_t deleted = 0; deleted < 2; deleted++) {
+        scene.topic.partitions = &stored[deleted];
+        assert_int_equal(link_figures(&scene).lag_records, 7);
+    }
+    scene.topic.partitions = stored;
+    scene.topic.partitions_count = 2;
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_DELETED);
+    assert_int_equal(link_figures(&scene).lag_records, -1);
+    assert_int_equal(scene.view.topics[0].figures.lag_ms, -1);
+    scene.topic.link = STRING("other");
+    assert_int_equal(link_figures(&scene).lag_records, -1);
+    arena_deinit(&scene.arena);
+}
+
 static void a_promotion_waits_for_the_newest_leaders(void **state)
 {
     struct scene scene;
@@ -327,6 +384,8 @@ int main(void)
         cmocka_unit_test(patterns_match_whole_names),
         cmocka_unit_test(lag_gives_progress_and_time_left),
         cmocka_unit_test(what_nobody_has_seen_is_unknown),
+        cmocka_unit_test(a_mirror_without_contact_has_no_lag_of_zero),
+        cmocka_unit_test(a_link_without_a_live_topic_is_not_caught_up),
         cmocka_unit_test(a_promotion_waits_for_the_newest_leaders),
         cmocka_unit_test(a_forgotten_writer_is_reported),
         cmocka_unit_test(an_acceptance_covers_no_larger_or_other_loss),

@@ -102,10 +102,13 @@ static void unknown_values_have_no_series(void **state)
 
     fixture->live[1].source_age_ms = MIRROR_SOURCE_FRESH_MS + 1;
     assert_false(page_has(fixture, "millrace_mirror_lag_records{"));
-    assert_false(page_has(fixture, "millrace_mirror_lag_seconds{"));
+    assert_true(page_has(fixture, "millrace_mirror_lag_seconds{link=\"old\"} 30.001"));
     assert_false(page_has(fixture, "millrace_mirror_stranded_records{"));
     assert_false(page_has(fixture, "millrace_mirror_group_offsets_age_seconds{"));
     assert_true(page_has(fixture, "state=\"unknown\"} 1\n"));
+    fixture->live[0].index = fixture->live[1].index = 3; /* the node leads no partition of the link */
+    assert_false(page_has(fixture, "millrace_mirror_lag_records{"));
+    assert_false(page_has(fixture, "millrace_mirror_lag_seconds{"));
     fixture->stored.links_count = 0;
     assert_false(page_has(fixture, "millrace_mirror"));
 }

@@ -118,8 +118,9 @@ static void partitions_with_one_cause_share_a_remark(void **state)
 
     for (int32_t i = 0; i < PARTITIONS; i++) {
         fixture->live[i].waiting = STRING("connection refused");
+        fixture->live[i].source_age_ms = 90000;
     }
-    (void)describe(fixture);
+    assert_string_equal(describe(fixture), "old: stalled, 5 partitions, lag unknown, 90 s behind");
     assert_remark(fixture, "orders-0, orders-1, orders-2 and 2 more: not copying: connection refused");
 }
 
