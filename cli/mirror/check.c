@@ -96,6 +96,23 @@ static void print_check(const struct mirror_run *run, const struct mirror_task_r
     cli_table_end(cli, &table);
 }
 
+/* Other losses can be mended after the mirror exists, but this one gives its first consumer wrong data. */
+static int32_t note_foreign_schemas(const struct mirror_run *run, const struct mirror_differences *differences)
+{
+    int32_t count = 0;
+
+    for (size_t i = 0; i < differences->unaccepted; i++) {
+        const struct mirror_finding *loss = &differences->items[i].finding;
+
+        if (string_is(loss->name, MIRROR_SCHEMAS_DIFFER) && mirror_view_find(&run->status.view, loss->topic) == NULL) {
+            cli_note("error: topic %.*s: its schema ids have other schemas here; see the loss " MIRROR_SCHEMAS_DIFFER,
+                     STRING_ARGS(loss->topic));
+            count++;
+        }
+    }
+    return count;
+}
+
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result)
 {
     const struct mirror_differences differences = mirror_checked_differences(run);
@@ -126,6 +143,8 @@ int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_resul
         cli_note("notice: the link does not copy into its %d promoted topic%s; if the source has taken over again: "
                  "millrace mirror reverse %s", promoted, plural_s(promoted), run->link.data);
     }
+    const int32_t foreign = note_foreign_schemas(run, &differences);
+
     mirror_note_differences(run, &differences);
-    return errors + refused;
+    return errors + refused + foreign;
 }

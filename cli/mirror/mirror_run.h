@@ -74,7 +74,8 @@ void mirror_append_differences(const struct mirror_run *run, struct buffer *text
 /* Prints that to standard error. */
 void mirror_note_differences(const struct mirror_run *run, const struct mirror_differences *list);
 /* check.c: prints the result of MIRROR_TASK_CHECK, or with JSON adds its members to the open object. Returns the number
- * of obstacles: errors, and topics that cannot be mirrored. A difference is no obstacle to copying. */
+ * of obstacles: errors, and topics that cannot be mirrored. Of the differences, only the foreign schema ids of a new
+ * mirror are one. */
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result);
 /* reversed_queues.c: after these reversals, deletes the share groups that read only their topics, if the source has
  * their positions. Warns of the others. Replaces run->result. */

@@ -307,7 +307,7 @@ bool mirror_finding_is_gap(const struct mirror_finding *finding)
     static const char *const NAMES[] = {
         "user_missing",      "users_unknown",  "quota_missing",  "feature_missing",    "cluster_setting_differs",
         "cluster_unchecked", "acls_unchecked", "acl_not_copied", "group_topic_absent", "group_configs_unknown",
-        "tokens_not_copied", "registry_unadopted"};
+        "tokens_not_copied", "registry_unadopted", MIRROR_SCHEMAS_MISSING, MIRROR_SCHEMAS_UNCHECKED};
 
     for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
         if (string_is(finding->name, NAMES[i])) {

@@ -13,6 +13,10 @@ struct mirror_link_view;
 #define MIRROR_TOPIC_LEFT_BEHIND "topic_left_behind"
 #define MIRROR_TOPIC_REFUSED "topic_refused"
 #define MIRROR_QUEUE_STALE "queue_stale"
+#define MIRROR_SCHEMAS_DIFFER "schemas_differ"
+/* These two are notices. */
+#define MIRROR_SCHEMAS_MISSING "schemas_missing"
+#define MIRROR_SCHEMAS_UNCHECKED "schemas_unchecked"
 
 struct mirror_difference {
     struct mirror_finding finding; /* its loss is positive */

@@ -10,6 +10,7 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/mirror/agent/group_reader.h"
+#include "storage-node/mirror/agent/schema_comparison.h"
 #include "storage-node/server/shard/coordinator_route.h"
 #include "storage-node/server/shard/service.h"
 
@@ -41,6 +42,7 @@ struct job {
     uint64_t succeeded_ns;    /* when a round last got to its end; 0: never */
     uint64_t failing_ns;      /* since when all rounds have had failures; 0: the last had none */
     uint64_t retry_ns;
+    struct schema_comparison *schemas; /* owned between two rounds; may be NULL */
 };
 
 struct agent {
@@ -257,6 +259,8 @@ static void job_round_ended(struct round *round)
         job->retry_ns = 0;
     }
     env_timer_start(round->env, &job->timer, job->again ? 0 : delay_ns);
+    job->schemas = round->schemas;
+    round->schemas = NULL;
     job->round = NULL;
     round_destroy(round);
 }
@@ -264,7 +268,8 @@ static void job_round_ended(struct round *round)
 /* A job without work has no timer; a change of the link or its topics starts it again. */
 static void job_run(void *context)
 {
-    static const round_step TOPIC_JOB_STEPS[] = {ask_for_stranded, sync_topics, round_find_leftovers, NULL};
+    static const round_step TOPIC_JOB_STEPS[] = {ask_for_stranded, sync_topics, round_find_leftovers,
+                                                 round_compare_schemas, NULL};
     static const round_step *const STEPS[JOB_COUNT] = {TOPIC_JOB_STEPS, GROUP_SYNC_STEPS, GROUP_CONFIG_JOB_STEPS,
                                                        PROMOTION_STEPS, OWN_OFFSET_STEPS};
     struct job *job = context;
@@ -274,6 +279,8 @@ static void job_run(void *context)
     ASSERT(agent->active && job->round == NULL);
     job->again = false;
     job->round = round_start(agent->agents, agent->source->name, STEPS[kind], job_round_ended, job);
+    job->round->schemas = job->schemas;
+    job->schemas = NULL;
     job->started_ns = env_now_ns(job->round->env);
     job->round->expired_ms = env_timer_active(&agent->deadline) ? -1 : agent->deadline_ms;
     if (!has_work(job->round, kind)) {
@@ -372,6 +379,8 @@ static void agent_reset(struct agent *agent)
         struct job *job = &agent->jobs[i];
 
         job_cancel(job);
+        schema_comparison_destroy(job->schemas);
+        job->schemas = NULL;
         findings_deinit(&job->findings);
         job->partial = job->outdated = false;
         job->succeeded_ns = job->failing_ns = job->retry_ns = 0;

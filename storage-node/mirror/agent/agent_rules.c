@@ -107,6 +107,17 @@ bool agent_mirrors_cluster(const struct mirror_report *report, struct string top
     return false;
 }
 
+bool agent_link_brings_schemas(const struct image *image, const struct mirror_link *link)
+{
+    const struct string name = STRING("_schemas");
+    struct mirror_topic mirror;
+
+    if (image_topic_by_name(image, name) == NULL) {
+        return mirror_link_selects_topic(link, name) != NULL;
+    }
+    return mirror_topic_find(image, name, &mirror) && string_equal(mirror.link, link->name);
+}
+
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source)
 {
     if (!topic_name_valid(source->name)) {

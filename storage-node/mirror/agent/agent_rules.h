@@ -36,6 +36,8 @@ const struct mirror_topic *agent_reported_mirror(const struct mirror_report *rep
 bool agent_mirrors_cluster(const struct mirror_report *report, struct string topic, struct string cluster_id);
 /* Why no mirror of the source topic can be created, as a static clause; NULL: it can. */
 const char *agent_topic_refusal(const struct image *image, const struct metadata_response_topics *source);
+/* Whether this cluster's _schemas is, was or will be a mirror of the link, and so has the source's schema ids. */
+bool agent_link_brings_schemas(const struct image *image, const struct mirror_link *link);
 /* For a mirror that the source's metadata does not describe. Unless it is promoted or stopped, adds a finding that
  * makes the comparison partial. */
 void agent_report_undescribed(const struct image *image, const struct mirror_topic *mirror, struct findings *findings);

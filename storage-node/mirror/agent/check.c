@@ -10,6 +10,7 @@
 #include "storage-node/mirror/agent/acl_sync.h"
 #include "storage-node/mirror/agent/group_differences.h"
 #include "storage-node/mirror/agent/notices.h"
+#include "storage-node/mirror/agent/schema_comparison.h"
 #include "storage-node/mirror/agent/topic_plan.h"
 #include "storage-node/server/shard/service.h"
 
@@ -673,4 +674,4 @@ static void report_access(struct round *round)
 const round_step CHECK_STEPS[] = {round_open_source, ask_for_all_topics, round_ask_source_history, list_topics,
                                   measure_topics, ask_to_check_settings, probe_topics, ask_for_sizes, ask_for_disks,
                                   compare_sizes, compare_checked_groups, report_groups, compare_group_configs,
-                                  acl_sync_read, report_access, round_find_cluster_gaps, NULL};
+                                  acl_sync_read, report_access, round_find_cluster_gaps, round_compare_schemas, NULL};

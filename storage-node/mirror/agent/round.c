@@ -7,6 +7,7 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/mirror/agent/agent_rules.h"
+#include "storage-node/mirror/agent/schema_comparison.h"
 #include "storage-node/server/shard/service.h"
 
 #include "wire/describe_cluster.h"
@@ -153,6 +154,7 @@ void round_destroy(struct round *round)
             kafka_call_deinit(&LIST_ENTRY(link, struct round_call, link)->call);
         }
     }
+    schema_comparison_destroy(round->schemas);
     offsets_query_cancel(&round->query);
     mirror_changes_deinit(&round->changes);
     mirror_status_deinit(&round->status);

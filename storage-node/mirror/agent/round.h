@@ -1,5 +1,6 @@
 /* A round is one pass of an agent's work, or one task. It runs a list of steps. A step starts any number of requests,
- * and the next step runs in a later turn when all of them have ended. A round keeps nothing for the next one. */
+ * and the next step runs in a later turn when all of them have ended. A round keeps only `schemas` for the
+ * next one. */
 #ifndef MIRROR_ROUND_H
 #define MIRROR_ROUND_H
 
@@ -65,6 +66,7 @@ struct round {
     struct topic_sync *topic_sync;
     struct group_sync *group_sync;
     struct acl_sync *acl_sync;
+    struct schema_comparison *schemas; /* owned, or NULL; an agent passes it from one round to the next */
     struct leftover *leftovers;
     size_t leftover_count;
     void *own; /* of the file with the outermost steps */

@@ -223,18 +223,6 @@ static void plan_initial_settings(struct planner *planner)
 
 /* --- overrides --- */
 
-/* Another registry's topic does not count, because it has other schema ids than the source's producers send. */
-static bool link_brings_schemas(const struct topic_plan_input *input)
-{
-    const struct string name = STRING("_schemas");
-    struct mirror_topic mirror;
-
-    if (image_topic_by_name(input->image, name) == NULL) {
-        return mirror_link_selects_topic(input->link, name) != NULL;
-    }
-    return mirror_topic_find(input->image, name, &mirror) && string_equal(mirror.link, input->link->name);
-}
-
 /* The registry's mark follows the mirror's creation, because it depends on configs that an operator may change. */
 static bool can_be_managed(const struct planner *planner)
 {
@@ -257,7 +245,7 @@ static bool override_applies(const struct planner *planner, struct string key, s
         return can_be_managed(planner);
     }
     if (string_starts_with(key, STRING("confluent.")) && string_is(value, "true")) {
-        return link_brings_schemas(input);
+        return agent_link_brings_schemas(input->image, input->link);
     }
     return planner->plan.tiered || !string_starts_with(key, STRING("local.retention."));
 }

@@ -974,6 +974,38 @@ def a_link_has_the_rights_of_its_owner(stack):
     target.await_copy(source, 'orders')
 
 
+def foreign_schema_ids_are_refused_and_reported(stack):
+    def register(site, subject, name):
+        schema = {'type': 'record', 'name': name, 'fields': [{'name': 'number', 'type': 'long'}]}
+        (site.home / 'schema.avsc').write_text(json.dumps(schema), encoding='utf-8')
+        site.run(f'schema add {subject} schema.avsc')
+
+    def losses(result):
+        return [item['name'] for item in result['differences']['items'] if item['name'].startswith('schemas_')]
+
+    source, target = Site(stack).up('--registry'), Site(stack).up('--registry')
+    source.run('topic create equal orders events plain later -p 1')
+    for subject, name in (('equal-value', 'Same'), ('orders-value', 'Order'), ('Event', 'Event'), ('later-key', 'Key')):
+        register(source, subject, name)
+    source.run('produce events', '\0\0\0\0\3\2\n')  # has the id of the subject Event
+    source.fill('plain', 0, 10)
+    target.link('old', source.port)
+    expect('losses without schemas here', [], losses(target.result('mirror check old orders', code=None)))
+    for name in ('Same', 'Payment', 'Refund'):
+        register(target, f'{name}-value', name)
+
+    expect('losses', ['schemas_differ:events', 'schemas_differ:orders'],
+           losses(target.result('mirror check old * --exclude _schemas', code=1)))
+    target.refuses('mirror add old orders', 'schema id 2 is Order at the source, but Payment here')
+    expect('links', [], target.result('mirror ls')['links'])
+    target.refuses('mirror add old equal plain later', 'later: this cluster\'s registry lacks', code=0)
+    target.run('mirror add old orders --force')
+    target.run('mirror accept old schemas_differ:orders')
+    register(target, 'Bill-value', 'Bill')
+    await_equal('losses of the link', ['schemas_differ:later', 'schemas_differ:orders'],
+                lambda: losses(target.status()['links'][0]))
+
+
 TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_of_a_link,
          differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
@@ -988,7 +1020,8 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          offsets_in_an_open_transaction_hold_back_only_the_promotion, what_from_leaves_out_is_never_lost_in_silence,
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,
          a_damaged_copy_is_not_promoted, a_link_has_the_rights_of_its_owner,
-         a_failover_takes_the_mirrors_of_deleted_topics_too, a_source_that_returns_empty_stops_its_mirrors)
+         a_failover_takes_the_mirrors_of_deleted_topics_too, a_source_that_returns_empty_stops_its_mirrors,
+         foreign_schema_ids_are_refused_and_reported)
 
 
 def with_cleanup(test):

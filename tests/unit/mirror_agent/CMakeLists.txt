@@ -3,3 +3,4 @@ millrace_test(test_agent_rules SOURCES test_agent_rules.c LINK test_fixtures mir
 millrace_test(test_link_files SOURCES test_link_files.c LINK test_fixtures mirror_source)
 millrace_test(test_topic_plan SOURCES test_topic_plan.c LINK test_fixtures mirror_agent)
 millrace_test(test_group_config_plan SOURCES test_group_config_plan.c LINK test_fixtures mirror_agent)
+millrace_test(test_schema_conflicts SOURCES test_schema_conflicts.c LINK mirror_schemas)
