@@ -734,7 +734,8 @@ const struct command command_table[] = {
     {"mirror reverse", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make a former source a mirror of its promoted copy",
      "Run this on the former source, with a link to the promoted cluster; both must be Millrace. Records\n"
      "that were never copied are discarded. The command lists them before it asks. Queues give up their\n"
-     "positions here, and follow those of the promoted cluster.",
+     "positions here, and follow those of the promoted cluster. Without PATTERN, the command also adds the\n"
+     "patterns, exclusions and --acls of the promoted cluster's link, so that new topics are mirrored too.",
      mirror_switch_options, NULL, mirror_reverse_command},
     {"mirror offsets", "LINK [GROUP...]", 1, ARGUMENTS_ANY, "Copy group offsets back to the source, before a promotion",
      "The groups must have no members at the source. GROUP may be a pattern.", mirror_offsets_options,

@@ -113,18 +113,12 @@ static int32_t note_foreign_schemas(const struct mirror_run *run, const struct m
     return count;
 }
 
-int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result)
+int32_t mirror_note_obstacles(struct mirror_run *run, const struct mirror_task_result *result)
 {
     const struct mirror_differences differences = mirror_checked_differences(run);
     int32_t refused = 0;
     int32_t promoted = 0;
 
-    if (run->cli->json) {
-        json_check(&run->cli->writer, result);
-        mirror_differences_json(&differences, &run->cli->writer);
-    } else {
-        print_check(run, result);
-    }
     (void)mirror_note_refused_groups(result, "notice"); /* a group that has moved here keeps no topic from following */
     const int32_t errors = mirror_note_findings(run, result, NULL);
 
@@ -147,4 +141,17 @@ int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_resul
 
     mirror_note_differences(run, &differences);
     return errors + refused + foreign;
+}
+
+int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result)
+{
+    if (run->cli->json) {
+        const struct mirror_differences differences = mirror_checked_differences(run);
+
+        json_check(&run->cli->writer, result);
+        mirror_differences_json(&differences, &run->cli->writer);
+    } else {
+        print_check(run, result);
+    }
+    return mirror_note_obstacles(run, result);
 }

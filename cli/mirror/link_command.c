@@ -230,16 +230,43 @@ static bool await_mirrors(struct mirror_run *run, const struct mirror_task_resul
     return false;
 }
 
+/* Adds the patterns as the check has seen the source. */
+static bool save_patterns(struct mirror_run *run, struct mirror_change *change, const struct mirror_task_result *result)
+{
+    change->source_cluster_id = result->source_cluster_id;
+    change->existing_topics =
+        arena_need(&run->arena, (size_t)result->topics_count + 1, sizeof(*change->existing_topics));
+    change->existing_topics_count = result->topics_count;
+    for (int32_t i = 0; i < result->topics_count; i++) {
+        change->existing_topics[i] = (struct mirror_change_existing_topics){
+            .name = result->topics[i].name, .partition_count = result->topics[i].partition_count};
+    }
+    return mirror_apply(run, "add", change, 1);
+}
+
+/* NULL if the controller would refuse the change, or if the source cannot be checked. */
+static const struct mirror_task_result *check_addition(struct mirror_run *run, struct mirror_change *change)
+{
+    change->existing_topics_count = 0;
+    return mirror_load(run, false) && mirror_validate(run, "add", change, 1) ? check_source(run, change) : NULL;
+}
+
+bool mirror_add_quietly(struct mirror_run *run, struct mirror_change *change)
+{
+    const struct mirror_task_result *result = check_addition(run, change);
+
+    return result != NULL && mirror_note_obstacles(run, result) == 0 && save_patterns(run, change, result) &&
+           await_mirrors(run, result);
+}
+
 static int add_link(struct mirror_run *run)
 {
     struct mirror_change change = selection_change(run, MIRROR_ADD);
 
-    change.existing_topics_count = 0;
     if (!take_rate(run, &change) || !take_replicas(run, &change) || !take_start(run)) {
         return EXIT_USAGE;
     }
-    const struct mirror_task_result *result =
-        mirror_load(run, false) && mirror_validate(run, "add", &change, 1) ? check_source(run, &change) : NULL;
+    const struct mirror_task_result *result = check_addition(run, &change);
 
     if (result == NULL) {
         return EXIT_FAILED;
@@ -254,13 +281,7 @@ static int add_link(struct mirror_run *run)
     } else if (dry_run) {
         cli_note("dry run: nothing was changed");
     }
-    change.source_cluster_id = result->source_cluster_id;
-    change.existing_topics = arena_need(&run->arena, (size_t)result->topics_count + 1, sizeof(*change.existing_topics));
-    for (int32_t i = 0; i < result->topics_count; i++) {
-        change.existing_topics[change.existing_topics_count++] = (struct mirror_change_existing_topics){
-            .name = result->topics[i].name, .partition_count = result->topics[i].partition_count};
-    }
-    const bool added = ready && !dry_run && mirror_apply(run, "add", &change, 1);
+    const bool added = ready && !dry_run && save_patterns(run, &change, result);
     const bool done = added ? await_mirrors(run, result) : ready && dry_run;
 
     end_check_report(run, "added", added);
@@ -309,6 +330,17 @@ static void append_patterns(struct buffer *text, const char *before, const struc
     for (int32_t i = 0; i < count; i++) {
         buffer_append_format(text, "%s%.*s", i > 0 ? "," : before, STRING_ARGS(patterns[i].text));
     }
+}
+
+void mirror_note_selection(const struct mirror_change *change)
+{
+    struct buffer text = {0};
+
+    append_patterns(&text, "", change->topics, change->topics_count);
+    append_patterns(&text, " except ", change->excluded_topics, change->excluded_topics_count);
+    cli_note("link %.*s will also mirror %snew topics that match %.*s", STRING_ARGS(change->link),
+             change->acls == 1 ? "the ACLs, and " : "", (int)text.size, (const char *)text.data);
+    buffer_deinit(&text);
 }
 
 static void flush_cell(struct table *table, struct buffer *text, const char *empty)

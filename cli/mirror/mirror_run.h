@@ -77,6 +77,13 @@ void mirror_note_differences(const struct mirror_run *run, const struct mirror_d
  * of obstacles: errors, and topics that cannot be mirrored. Of the differences, only the foreign schema ids of a new
  * mirror are one. */
 int32_t mirror_show_check(struct mirror_run *run, const struct mirror_task_result *result);
+/* The part of that which goes to standard error. */
+int32_t mirror_note_obstacles(struct mirror_run *run, const struct mirror_task_result *result);
+/* link_command.c: does what `mirror add` does with this MIRROR_ADD, but prints nothing to standard output. Replaces
+ * run->result. */
+bool mirror_add_quietly(struct mirror_run *run, struct mirror_change *change);
+/* Prints which topics a MIRROR_ADD selects to standard error. */
+void mirror_note_selection(const struct mirror_change *change);
 /* reversed_queues.c: after these reversals, deletes the share groups that read only their topics, if the source has
  * their positions. Warns of the others. Replaces run->result. */
 void mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count);

@@ -3,6 +3,7 @@
 #include "cli/client/confirm.h"
 #include "cli/mirror/mirror_commands.h"
 #include "cli/mirror/mirror_run.h"
+#include "common/mirror/cutover.h"
 
 #include <inttypes.h>
 
@@ -154,6 +155,17 @@ static const struct mirror_pattern *unplanned_pattern(const struct mirror_run *r
     return NULL;
 }
 
+static bool add_new_topics(struct mirror_run *run, struct mirror_change *add)
+{
+    if (mirror_add_quietly(run, add)) {
+        return true;
+    }
+    cli_error("the topics are reversed, but link %s may lack those that are new since the cut-over", run->link.data);
+    cli_hint("correct the errors above and repeat the command, or choose the topics: millrace mirror add %s PATTERN",
+             run->link.data);
+    return false;
+}
+
 static int reverse_link(struct mirror_run *run)
 {
     struct mirror_task task = mirror_task_for(run, MIRROR_TASK_PLAN_REVERSE);
@@ -175,13 +187,29 @@ static int reverse_link(struct mirror_run *run)
         cli_hint("run this on the former source, with a link to the cluster where promote or failover was run");
         return EXIT_FAILED;
     }
-    const bool done = reverse_topics(run, plan, show_reversal(run, plan));
+    const struct mirror_view *view = &run->status.view;
+    struct mirror_change add =
+        mirror_way_back_change(run->link, view->link_count > 0 ? view->links[0].stored : NULL,
+                               plan->forward_link_count > 0 ? plan->forward_link : NULL, &run->arena);
+    const bool adds = run->pattern_count == 0 && add.topics_count > 0;
+    const int64_t loss = show_reversal(run, plan);
+
+    if (adds) {
+        mirror_note_selection(&add);
+    } else if (run->pattern_count == 0) {
+        cli_note("notice: no link's patterns are known; to mirror new topics too: millrace mirror add %s PATTERN",
+                 run->link.data);
+    }
+    const bool done = reverse_topics(run, plan, loss);
+    const bool reversed = done && !mirror_has_option(run, "dry-run");
+    const bool added = reversed && adds && add_new_topics(run, &add);
 
     if (run->cli->json) {
-        json_member_bool(&run->cli->writer, "reversed", done && !mirror_has_option(run, "dry-run"));
+        json_member_bool(&run->cli->writer, "reversed", reversed);
+        json_member_bool(&run->cli->writer, "added", added);
         cli_json_end(run->cli);
     }
-    return done ? EXIT_DONE : EXIT_FAILED;
+    return done && added == (reversed && adds) ? EXIT_DONE : EXIT_FAILED;
 }
 
 int mirror_reverse_command(struct cli *cli)

@@ -50,6 +50,53 @@ size_t mirror_count_in_state(const struct mirror_view *view, enum mirror_state s
     return count;
 }
 
+static struct mirror_pattern *operator_patterns(const struct mirror_pattern *patterns, int32_t count, int32_t *kept,
+                                                struct arena *arena)
+{
+    struct mirror_pattern *result = arena_need(arena, (size_t)count + 1, sizeof(*result));
+
+    for (int32_t i = 0; i < count; i++) {
+        if (patterns[i].from_ms != MIRROR_PATTERN_DELETED) {
+            result[(*kept)++] =
+                (struct mirror_pattern){.text = arena_copy_string(arena, patterns[i].text), .from_ms = -1};
+        }
+    }
+    return result;
+}
+
+struct mirror_link mirror_link_selection(const struct mirror_link *link, struct arena *arena)
+{
+    struct mirror_link selection;
+
+    mirror_link_init(&selection);
+    if (link != NULL) {
+        selection.topics = operator_patterns(link->topics, link->topics_count, &selection.topics_count, arena);
+        selection.excluded_topics = operator_patterns(link->excluded_topics, link->excluded_topics_count,
+                                                      &selection.excluded_topics_count, arena);
+        selection.acls = link->acls;
+    }
+    return selection;
+}
+
+struct mirror_change mirror_way_back_change(struct string name, const struct mirror_link *own,
+                                            const struct mirror_link *forward, struct arena *arena)
+{
+    const struct mirror_link ours = mirror_link_selection(own, arena);
+    const struct mirror_link theirs = mirror_link_selection(forward, arena);
+    const struct mirror_link *patterns = theirs.topics_count > 0 ? &theirs : &ours;
+    const struct mirror_link *options = ours.topics_count > 0 ? &ours : &theirs;
+    /* MIRROR_ADD lifts the exclusions that it does not repeat. */
+    const struct mirror_link *exclusions = ours.excluded_topics_count > 0 ? &ours : options;
+    struct mirror_change change = mirror_link_change(MIRROR_ADD, name);
+
+    change.topics = patterns->topics;
+    change.topics_count = patterns->topics_count;
+    change.excluded_topics = exclusions->excluded_topics;
+    change.excluded_topics_count = exclusions->excluded_topics_count;
+    change.acls = options->acls ? 1 : -1;
+    return change;
+}
+
 enum mirror_promotion mirror_promotion_of(const struct mirror_view *view)
 {
     if (mirror_count_in_state(view, MIRROR_PROMOTED) == view->topic_count) {

@@ -27,6 +27,16 @@ struct mirror_change_list mirror_state_changes(const struct mirror_view *view, e
 bool mirror_needs_seal(const struct mirror_view *view, bool whole_link);
 size_t mirror_count_in_state(const struct mirror_view *view, enum mirror_state state);
 
+/* The link's patterns of topics, the exclusions that an operator has added, and `acls`. All is allocated from `arena`,
+ * and the other fields have their defaults. `link` may be NULL, which selects nothing. */
+struct mirror_link mirror_link_selection(const struct mirror_link *link, struct arena *arena);
+/* The MIRROR_ADD that follows the reversal of a whole link, so that it also mirrors the topics that are new since the
+ * cut-over. It selects what `forward`, the other cluster's link to this one, has selected, because a wider choice would
+ * bring topics and ACLs that the clusters have never shared. If `own`, the link here, has patterns already, it keeps
+ * its exclusions and its choice of ACLs. Both may be NULL. The change borrows only `name`, and may have no `topics`. */
+struct mirror_change mirror_way_back_change(struct string name, const struct mirror_link *own,
+                                            const struct mirror_link *forward, struct arena *arena);
+
 enum mirror_promotion {
     MIRROR_PROMOTION_RUNNING,
     MIRROR_PROMOTION_DONE,  /* all topics are promoted */

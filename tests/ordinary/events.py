@@ -252,7 +252,6 @@ def new_credentials(team):
 def follow(site, source):
     """Makes a former source the mirror of its promoted copy."""
     site.run('mirror', 'reverse', source.name, '--yes')
-    site.run('mirror', 'add', source.name, '*')
 
 
 def failover(team):

@@ -4,6 +4,7 @@
 #include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/metadata/acls.h"
+#include "common/mirror/cutover.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/agent_rules.h"
 #include "storage-node/mirror/agent/round.h"
@@ -47,14 +48,15 @@ static const char *reversal_refusal(const struct round *round, const struct mirr
     return NULL;
 }
 
-static bool has_copied_acls(const struct mirror_view *view, const struct mirror_topic *theirs)
+/* NULL if the other cluster has removed the link. */
+static const struct mirror_link *link_of(const struct mirror_view *view, const struct mirror_topic *theirs)
 {
     for (size_t i = 0; i < view->link_count; i++) {
         if (string_equal(view->links[i].stored->name, theirs->link)) {
-            return view->links[i].stored->acls;
+            return view->links[i].stored;
         }
     }
-    return false;
+    return NULL;
 }
 
 static void plan_topic(struct round *round, const struct mirror_topic_view *theirs)
@@ -63,8 +65,14 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
     const struct topic_image *local = image_topic_by_name(round->image, name);
     const struct cached_topic *source = metadata_cache_topic(&round->source->client.metadata, name);
     const char *refusal = reversal_refusal(round, theirs, local);
+    const struct mirror_link *forward = link_of(&round->status.view, theirs->stored);
     struct mirror_task_result_topics *row = &round->result->topics[round->result->topics_count++];
 
+    if (forward != NULL && round->result->forward_link_count == 0) {
+        round->result->forward_link = round_alloc(round, 0, sizeof(*forward));
+        round->result->forward_link[round->result->forward_link_count++] =
+            mirror_link_selection(forward, &round->arena);
+    }
     mirror_task_result_topics_init(row);
     row->name = name;
     row->source_id = theirs->stored->id;
@@ -79,7 +87,7 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
 
         row->source_epoch = epoch > row->source_epoch ? epoch : row->source_epoch;
     }
-    if (!has_copied_acls(&round->status.view, theirs->stored)) {
+    if (forward == NULL || !forward->acls) {
         round->result->acl_count = -1;
     }
     row->topic_id = topic_image_id(local);

@@ -885,7 +885,7 @@ def a_standby_is_no_loss_of_the_former_link(stack):
         os.kill(node, signal.SIGCONT)
     second.run('mirror failover old --yes')
     second.run('topic create later -p 1')
-    first.run('mirror reverse back --yes')
+    first.run('mirror reverse back orders --yes')
     first.await_remark('later has no mirror')
     for line in ('check', 'promote'):
         first.refuses(f'mirror {line} back', 'topic_left_behind:later')
@@ -974,6 +974,32 @@ def a_link_has_the_rights_of_its_owner(stack):
     target.await_copy(source, 'orders')
 
 
+def a_reversal_brings_the_new_topics(stack):
+    first, second = linked_pair(stack, 'shop-orders')
+    first.link('back', second.port)
+    second.run('mirror add old shop-* --exclude shop-tmp --acls')
+    second.await_copy(first, 'shop-orders')
+    second.run('mirror failover old --yes')
+    second.run('topic create shop-new shop-tmp shop-both unrelated -p 1')
+    second.fill('shop-new', 0, 3)
+    first.run('topic create shop-both -p 1')
+    first.refuses('mirror reverse back --dry-run', 'new topics that match shop-* except shop-tmp', code=0)
+    expect('links after a dry run', [], first.result('mirror ls')['links'])
+    partial = first.result('mirror reverse back --yes', code=1)
+    expect('with a name that is taken', (True, False), (partial['reversed'], partial['added']))
+    first.run('topic delete shop-both --yes')
+    first.run('mirror reverse back')
+    expect('mirrors', ['shop-both', 'shop-new', 'shop-orders'], list(first.states()))
+    expect('the ACLs', True, first.result('mirror ls')['links'][0]['acls'])
+    first.await_copy(second, 'shop-new')
+    first.run('mirror add back shop-* --exclude shop-tmp --acls')  # as earlier runbooks do
+
+    first.run('mirror failover back --yes')
+    first.run('topic create shop-later -p 1')
+    second.run('mirror reverse old --yes')
+    expect('mirrors of the standby', ['shop-both', 'shop-later', 'shop-new', 'shop-orders'], list(second.states()))
+
+
 def foreign_schema_ids_are_refused_and_reported(stack):
     def register(site, subject, name):
         schema = {'type': 'record', 'name': name, 'fields': [{'name': 'number', 'type': 'long'}]}
@@ -1021,7 +1047,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          own_records_are_known_after_the_copied_ones_are_deleted, mirrors_move_while_they_copy_and_are_promoted,
          a_damaged_copy_is_not_promoted, a_link_has_the_rights_of_its_owner,
          a_failover_takes_the_mirrors_of_deleted_topics_too, a_source_that_returns_empty_stops_its_mirrors,
-         foreign_schema_ids_are_refused_and_reported)
+         a_reversal_brings_the_new_topics, foreign_schema_ids_are_refused_and_reported)
 
 
 def with_cleanup(test):

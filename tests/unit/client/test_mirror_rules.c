@@ -378,6 +378,29 @@ static void a_failover_counts_what_it_cannot_know(void **state)
     arena_deinit(&scene.arena);
 }
 
+static void a_reversed_link_selects_what_the_forward_link_has(void **state UNUSED)
+{
+    struct mirror_pattern patterns[] = {{STRING("orders-*"), 5}, {STRING("*"), -1}};
+    struct mirror_pattern excluded[] = {{STRING("orders-old"), MIRROR_PATTERN_DELETED}, {STRING("orders-tmp"), -1}};
+    struct mirror_link forward = {
+        .topics = patterns, .topics_count = 1, .excluded_topics = excluded, .excluded_topics_count = 2, .acls = true};
+    const struct mirror_link own = {.topics = &patterns[1], .topics_count = 1};
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    struct mirror_change add = mirror_way_back_change(STRING("back"), NULL, &forward, &arena);
+
+    assert_true(add.topics_count == 1 && string_is(add.topics->text, "orders-*") && add.topics->from_ms == -1);
+    assert_true(add.excluded_topics_count == 1 && string_is(add.excluded_topics->text, "orders-tmp"));
+    assert_int_equal(add.acls, 1);
+    add = mirror_way_back_change(STRING("back"), &own, &forward, &arena);
+    assert_true(string_is(add.topics->text, "orders-*") && add.excluded_topics_count == 0 && add.acls == -1);
+    add = mirror_way_back_change(STRING("back"), &own, NULL, &arena);
+    assert_true(add.topics_count == 1 && string_is(add.topics->text, "*"));
+    assert_int_equal(mirror_way_back_change(STRING("back"), NULL, NULL, &arena).topics_count, 0);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +417,7 @@ int main(void)
         cmocka_unit_test(a_check_that_skipped_a_new_mirror_is_stale),
         cmocka_unit_test(a_cutover_covers_the_whole_link),
         cmocka_unit_test(a_failover_counts_what_it_cannot_know),
+        cmocka_unit_test(a_reversed_link_selects_what_the_forward_link_has),
     };
 
     return cmocka_run_group_tests_name("mirror_rules", tests, NULL, NULL);
