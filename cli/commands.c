@@ -196,12 +196,12 @@ static const struct option queue_delete_options[] = {
 
 #define EXCLUDE_OPTION {"exclude", 0, "PATTERN", "do not mirror these topics" MAY_BE_REPEATED}
 #define GROUP_OPTIONS                                                                                                  \
-    {"group", 0, "PATTERN", "copy the offsets of these groups only (default: all)" MAY_BE_REPEATED},                  \
-        {"exclude-group", 0, "PATTERN", "do not copy the offsets of these groups" MAY_BE_REPEATED}
-#define ACLS_OPTION {"acls", 0, NULL, "also copy the ACLs of topics, groups and transactional ids"}
+    {"group", 0, "PATTERN", "mirror the offsets of these groups only (default: all)" MAY_BE_REPEATED},                 \
+        {"exclude-group", 0, "PATTERN", "do not mirror the offsets of these groups" MAY_BE_REPEATED}
+#define ACLS_OPTION {"acls", 0, NULL, "also mirror the ACLs of topics, groups and transactional ids"}
 #define START_OPTION {"from", 0, "TIME", "begin new mirrors at this time: 7d (ago) or 2026-12-24T18:30 (UTC)"}
 #define FACTOR_OPTION {"replicas", 0, "N", "replicas of new mirrors, or source (the default) for as many as there"}
-#define RATE_OPTION {"rate", 0, "RATE", "bytes per second that each node may copy, such as 50MB/s, or none"}
+#define RATE_OPTION {"rate", 0, "RATE", "bytes per second that each node may mirror, such as 50MB/s, or none"}
 #define MIRROR_DETAILS                                                                                                 \
     "LINK is the client properties file LINK.properties in mirror.links.dir on every node, with the source's\n"        \
     "bootstrap.servers and credentials. For dev up, that is .local/links. In a PATTERN, * stands for any\n"            \
@@ -233,7 +233,7 @@ static const struct example mirror_add_examples[] = {
     NO_EXAMPLE,
 };
 static const struct option mirror_set_options[] = {
-    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, {"no-acls", 0, NULL, "stop copying ACLs"}, RATE_OPTION, FACTOR_OPTION,
+    EXCLUDE_OPTION, GROUP_OPTIONS, ACLS_OPTION, {"no-acls", 0, NULL, "stop mirroring ACLs"}, RATE_OPTION, FACTOR_OPTION,
     NO_OPTION,
 };
 static const struct example mirror_set_examples[] = {
@@ -249,7 +249,7 @@ static const struct option mirror_status_options[] = {
     NO_OPTION,
 };
 static const struct example mirror_status_examples[] = {
-    {"mirror status old --wait --timeout 2h", "wait for the end of the first copy"},
+    {"mirror status old --wait --timeout 2h", "wait until new mirrors have caught up"},
     {"mirror status old payments --partitions", "show the partitions of one topic"},
     NO_EXAMPLE,
 };
@@ -259,7 +259,7 @@ static const struct option mirror_resume_options[] = {
 };
 static const struct example mirror_promote_examples[] = {
     {"mirror promote old", "finish the migration of all topics of the link"},
-    {"mirror promote old 'orders-*' --timeout 5m", "promote some topics, and give the copy five minutes"},
+    {"mirror promote old 'orders-*' --timeout 5m", "promote some topics, and allow five minutes for it"},
     NO_EXAMPLE,
 };
 static const struct example mirror_failover_examples[] = {
@@ -694,14 +694,14 @@ const struct command command_table[] = {
      "Run this on the source. It creates the user with a random password and the rights to read all topics.\n"
      "The file has that password, the nodes' addresses and the CA certificates that this command trusts.",
      mirror_grant_options, mirror_grant_examples, mirror_grant_command},
-    {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would copy, and what is in the way",
+    {"mirror check", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Show what a link would mirror, and what is in the way",
      MIRROR_DETAILS "The command changes nothing. The exit code is 1 on an error or a loss.", mirror_check_options,
      mirror_check_examples, mirror_check_command},
-    {"mirror add", "LINK PATTERN...", 2, ARGUMENTS_ANY, "Copy topics from another cluster, with their offsets",
+    {"mirror add", "LINK PATTERN...", 2, ARGUMENTS_ANY, "Mirror topics from another cluster, with their offsets",
      MIRROR_DETAILS "The source is Kafka 2.1 or later, or Millrace. New partitions, settings and group offsets follow\n"
                     "by themselves. A mirror is read-only until mirror promote or mirror failover.",
      mirror_add_options, mirror_add_examples, mirror_add_command},
-    {"mirror set", "LINK", 1, 1, "Change the rate, groups, exclusions or ACL copying of a link",
+    {"mirror set", "LINK", 1, 1, "Change the rate, groups, exclusions or ACL option of a link",
      "--group and --exclude-group together replace the link's selection of groups. The link then works\n"
      "with the rights and the quota of the user that ran this command.",
      mirror_set_options, mirror_set_examples, mirror_set_command},
@@ -713,31 +713,31 @@ const struct command command_table[] = {
      "LAG counts records and BEHIND time. OWN-FROM is where the own records of a promoted topic begin. An\n"
      "unknown value is shown as \"-\", never as 0. The exit code is 1 if there is a problem.",
      mirror_status_options, mirror_status_examples, mirror_status_command},
-    {"mirror accept", "LINK KIND:SUBJECT...", 2, ARGUMENTS_ANY, "Accept that the copy lacks something of its source",
+    {"mirror accept", "LINK KIND:SUBJECT...", 2, ARGUMENTS_ANY, "Accept that a mirror lacks something of its source",
      "Name differences as mirror status lists them, or by patterns such as 'stranded:orders-*'. They stay\n"
      "listed, but no longer fail check, status and promote, unless the loss grows.",
      change_options, NULL, mirror_accept_command},
-    {"mirror pause", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Stop copying records for a while",
+    {"mirror pause", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Stop mirroring records for a while",
      "The source's retention and compaction go on, so a long pause can lose records or stop a mirror.", NULL, NULL,
      mirror_pause_command},
-    {"mirror resume", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Copy again after a pause or a stop",
+    {"mirror resume", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Mirror again after a pause or a stop",
      "This also cancels a promotion that is in progress.", mirror_resume_options, NULL, mirror_resume_command},
     {"mirror promote", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make mirrors writable, without losing a record",
-     "Stop the source's producers first. The command waits until all records and group offsets are copied\n"
+     "Stop the source's producers first. The command waits until all records and group offsets are mirrored\n"
      "and no transaction is open. A topic that takes longer than --timeout (default 1m) stays a mirror.\n"
      "An interrupt does not cancel the promotion. Without PATTERN, the link then takes no further topics.",
      mirror_switch_options, mirror_promote_examples, mirror_promote_command},
     {"mirror failover", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make mirrors writable at once, as the source is gone",
-     "Records that were not copied are missing, and open transactions are aborted. The command shows what\n"
+     "Records that were not mirrored are missing, and open transactions are aborted. The command shows what\n"
      "is known of them before it asks.",
      mirror_switch_options, mirror_failover_examples, mirror_failover_command},
-    {"mirror reverse", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make a former source a mirror of its promoted copy",
+    {"mirror reverse", "LINK [PATTERN...]", 1, ARGUMENTS_ANY, "Make a former source follow its promoted mirrors",
      "Run this on the former source, with a link to the promoted cluster; both must be Millrace. Records\n"
-     "that were never copied are discarded. The command lists them before it asks. Queues give up their\n"
+     "that were never mirrored are discarded. The command lists them before it asks. Queues give up their\n"
      "positions here, and follow those of the promoted cluster. Without PATTERN, the command also adds the\n"
      "patterns, exclusions and --acls of the promoted cluster's link, so that new topics are mirrored too.",
      mirror_switch_options, NULL, mirror_reverse_command},
-    {"mirror offsets", "LINK [GROUP...]", 1, ARGUMENTS_ANY, "Copy group offsets back to the source, before a promotion",
+    {"mirror offsets", "LINK [GROUP...]", 1, ARGUMENTS_ANY, "Send group offsets back to the source, before a promotion",
      "The groups must have no members at the source. GROUP may be a pattern.", mirror_offsets_options,
      mirror_offsets_examples, mirror_offsets_command},
     {"txn ls", "", 0, 0, "List open transactions",

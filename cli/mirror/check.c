@@ -134,7 +134,7 @@ int32_t mirror_note_obstacles(struct mirror_run *run, const struct mirror_task_r
         mirror_hint_name_taken();
     }
     if (promoted > 0 && run->pattern_count > 0) {
-        cli_note("notice: the link does not copy into its %d promoted topic%s; if the source has taken over again: "
+        cli_note("notice: the link no longer mirrors its %d promoted topic%s; if the source has taken over again: "
                  "millrace mirror reverse %s", promoted, plural_s(promoted), run->link.data);
     }
     const int32_t foreign = note_foreign_schemas(run, &differences);

@@ -182,7 +182,7 @@ static void note_late_acls(const struct mirror_run *run)
 
     if (mirror_has_option(run, "acls") && view->link_count > 0 && !view->links[0].stored->acls &&
         mirror_count_in_state(view, MIRROR_PROMOTED) > 0) {
-        cli_note("notice: the ACLs of promoted topics are not copied; use acl export at the source, and acl import "
+        cli_note("notice: the ACLs of promoted topics are not mirrored; use acl export at the source, and acl import "
                  "here");
     }
 }
@@ -213,8 +213,8 @@ static bool await_mirrors(struct mirror_run *run, const struct mirror_task_resul
                 }
             }
             cluster_settle(session, names, count, true);
-            cli_note("link %s has %d new mirror%s; follow the copy: millrace mirror status %s", run->link.data, count,
-                     plural_s(count), run->link.data);
+            cli_note("link %s has %d new mirror%s; follow the progress: millrace mirror status %s", run->link.data,
+                     count, plural_s(count), run->link.data);
             return true;
         }
         if (session_is_past(session, deadline)) {

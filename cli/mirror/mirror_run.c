@@ -46,8 +46,8 @@ bool mirror_has_option(const struct mirror_run *run, const char *name)
 
 void mirror_hint_name_taken(void)
 {
-    cli_hint("if this cluster is or was the topic's source, do not delete it: run this on the cluster that receives "
-             "the copy, or after a cut-over see millrace mirror reverse --help");
+    cli_hint("if this cluster is or was the topic's source, do not delete it: run this on the cluster that has "
+             "the mirrors, or after a cut-over see millrace mirror reverse --help");
 }
 
 /* cli_server_error with advice that fits mirroring. */
@@ -67,7 +67,7 @@ static void mirror_complain(const char *what, const struct server *node, int16_t
     }
     cli_error("%s: %s: %.*s", what, node->name,
               STRING_ARGS(message.size > 0 ? message : STRING("the server is Kafka, or a release without mirroring")));
-    cli_hint("run this against the Millrace cluster that receives the copy; after upgrading its servers: "
+    cli_hint("run this against the Millrace cluster that has the mirrors; after upgrading its servers: "
              "millrace upgrade");
 }
 
@@ -111,7 +111,7 @@ bool mirror_load_link(struct mirror_run *run, bool live)
     }
     if (run->link.size > 0 && run->status.view.link_count == 0) {
         cli_error("the cluster has no link %s", run->link.data);
-        cli_hint("name the link before any topics, on the cluster that receives the copy; it exists after its first "
+        cli_hint("name the link before any topics, on the cluster that has the mirrors; it exists after its first "
                  "add; list the links: millrace mirror ls");
         return false;
     }

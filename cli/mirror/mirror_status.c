@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #define MIRROR_REFRESH_MS 1000
-#define FIGURE_COLUMNS "LAG> BEHIND> COPIED> SPEED> LEFT>"
+#define FIGURE_COLUMNS "LAG> BEHIND> MIRRORED> SPEED> LEFT>"
 
 static void json_figures(struct json_writer *json, const struct mirror_figures *figures)
 {
@@ -113,7 +113,7 @@ static void append_link_lines(struct buffer *text, const struct mirror_link_view
     buffer_init(&line);
     mirror_append_summary(&line, link);
     if (agent->groups_age_ms >= 0 && agent->groups_copied >= 0 && link->figures.verdict != MIRROR_VERDICT_PROMOTED) {
-        buffer_append_format(&line, "; offsets of %d group%s copied %s ago", agent->groups_copied,
+        buffer_append_format(&line, "; offsets of %d group%s mirrored %s ago", agent->groups_copied,
                              plural_s(agent->groups_copied), duration_round(agent->groups_age_ms, time));
     }
     if (agent->groups_local > 0) {

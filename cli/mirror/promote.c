@@ -297,7 +297,7 @@ static int promote_mirrors(struct mirror_run *run)
             !mirror_apply(run, "promote", changes.items, changes.count)) {
             return EXIT_FAILED;
         }
-        cli_note("waiting until the source's last records and group offsets are copied");
+        cli_note("waiting until the source's last records and group offsets are mirrored");
     }
     if (!await_promotions(run, timeout_ms) || !seal_link(run) || !compare_with_source(run, "check the promoted link")) {
         return report_states(run, false);
@@ -350,10 +350,10 @@ static void note_risks(const struct mirror_run *run)
     }
     cli_note("open transactions are aborted, so one that was committed at the source may be here in part");
     if (risks.groups_age_ms >= 0) {
-        cli_note("groups repeat what they have consumed since their offsets were last copied, %s ago",
+        cli_note("groups repeat what they have consumed since their offsets were last mirrored, %s ago",
                  duration_round(risks.groups_age_ms, time));
     } else {
-        cli_note("groups repeat what they have consumed since their offsets were last copied, at an unknown time");
+        cli_note("groups repeat what they have consumed since their offsets were last mirrored, at an unknown time");
     }
     if (risks.deleted_topics > 0) {
         cli_note("the source no longer has %" PRId64 " of these topics; delete those that are not needed, or the way "

@@ -90,7 +90,7 @@ static bool confirm_reversal(const struct mirror_run *run, int32_t count, int64_
         return confirm(run->cli, "discard %" PRId64 " record%s and make %d topic%s read-only", loss, plural_s(loss),
                        count, plural_s(count));
     }
-    return confirm_if_asked(run->cli, "make %d topic%s read-only here, and copy from %s", count, plural_s(count),
+    return confirm_if_asked(run->cli, "make %d topic%s read-only here, as mirrors of %s", count, plural_s(count),
                             run->link.data);
 }
 
@@ -134,7 +134,8 @@ static bool reverse_topics(struct mirror_run *run, const struct mirror_task_resu
     if (count > 0) {
         mirror_follow_queues(run, changes, count);
     }
-    cli_note("%d topic%s reversed; follow the copy: millrace mirror status %s", count, plural_s(count), run->link.data);
+    cli_note("%d topic%s reversed; follow the progress: millrace mirror status %s", count, plural_s(count),
+             run->link.data);
     return true;
 }
 
@@ -237,7 +238,7 @@ static bool show_groups(struct mirror_run *run, const struct mirror_task_result 
 
             table_string(&table, result->groups[i].name);
             table_known(&table, result->groups[i].partition_count);
-            table_cell(&table, "%s", refused ? "refused" : dry_run ? "can be copied" : "copied");
+            table_cell(&table, "%s", refused ? "refused" : dry_run ? "can be sent" : "sent");
         }
         cli_table_end(cli, &table);
     }
@@ -246,12 +247,12 @@ static bool show_groups(struct mirror_run *run, const struct mirror_task_result 
 
 static int copy_offsets_back(struct mirror_run *run)
 {
-    static const char action[] = "copy offsets to the source of link";
+    static const char action[] = "send offsets to the source of link";
     struct mirror_task task = mirror_task_for(run, MIRROR_TASK_OFFSETS_TO_SOURCE);
     const bool dry_run = mirror_has_option(run, "dry-run");
 
     if (!mirror_has_option(run, "to-source")) {
-        cli_error("--to-source is required: offsets are copied from the source without a command");
+        cli_error("--to-source is required: offsets are mirrored from the source without a command");
         return EXIT_USAGE;
     }
     task.groups = run->patterns;
@@ -262,7 +263,7 @@ static int copy_offsets_back(struct mirror_run *run)
     if (result != NULL && result->groups_count == 0) {
         (void)mirror_note_findings(run, result, NULL);
         cli_error("no such group has committed offsets here on a mirror of link %s", run->link.data);
-        cli_hint("offsets can be copied back only before the promotion; list the groups: millrace group lag");
+        cli_hint("offsets can be sent back only before the promotion; list the groups: millrace group lag");
         return EXIT_FAILED;
     }
     if (result != NULL && !dry_run) {
@@ -274,7 +275,7 @@ static int copy_offsets_back(struct mirror_run *run)
     const bool done = result != NULL && show_groups(run, result, dry_run);
 
     if (done && !dry_run) {
-        cli_note("the link copies a group's offsets again only after it is deleted here: millrace group delete GROUP");
+        cli_note("the link mirrors a group's offsets again only after it is deleted here: millrace group delete GROUP");
     }
     return done ? EXIT_DONE : EXIT_FAILED;
 }

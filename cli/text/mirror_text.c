@@ -38,7 +38,7 @@ void mirror_append_summary(struct buffer *out, const struct mirror_link_view *li
         buffer_append_format(out, " and %s", duration_round(figures->lag_ms, time));
     }
     if (figures->verdict == MIRROR_VERDICT_CATCHING_UP && percent >= 0) {
-        buffer_append_format(out, ", %d%% copied", percent);
+        buffer_append_format(out, ", %d%% mirrored", percent);
     }
     if (figures->verdict == MIRROR_VERDICT_CATCHING_UP && seconds >= 0) {
         buffer_append_format(out, ", about %s left", duration_round_seconds(seconds, time));

@@ -126,7 +126,7 @@ static void add_partition_losses(struct difference_collector *collector, const s
         struct mirror_difference item = {
             .finding = partition_loss(arena, topic, index, "stranded", source_end - own),
             .detail = arena_format(arena, " (%" PRId64 " from offset %" PRId64 ")", source_end - own, own),
-            .remedy = "stop the producers that still write to the source, copy these records with millrace "
+            .remedy = "stop the producers that still write to the source, transfer these records with millrace "
                       "consume --json and produce --json, and then accept the loss",
             .stranded = partition};
 

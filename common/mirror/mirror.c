@@ -11,14 +11,14 @@ static const struct {
     const char *remedy;
 } STOPS[MIRROR_STOP_COUNT] = {
     {"none", "the partition is not stopped", "nothing needs to be done"},
-    {"diverged", "the source has lost or replaced records that were copied", RECOPY},
+    {"diverged", "the source has lost or replaced records that were mirrored", RECOPY},
     {"recreated", "the source topic was deleted and created again", RECOPY},
     {"deleted", "the source no longer has the partition",
      "delete the mirror if that is intended, or fail it over if the source has lost its data; it goes on by itself if "
      "the source's topic is undeleted"},
     {"other_cluster", "the source has lost its data, or the link's file leads to another cluster",
      "fail over if the data is lost; otherwise correct the file and run `millrace mirror resume`"},
-    {"compacted", "the source may have compacted away a tombstone or transaction marker that was not copied",
+    {"compacted", "the source may have compacted away a tombstone or transaction marker that was not mirrored",
      "delete the topic and add it again, or accept the risk with `millrace mirror resume --force`"},
     {"old_format", "the source has a batch in a message format from before Kafka 0.11",
      "delete the topic and add it again with --from and a later time"},

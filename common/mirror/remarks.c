@@ -68,7 +68,7 @@ static void remark_on_link(const struct remark_collector *collector, const struc
                    (struct mirror_remark){.link = link->stored->name,
                                           .name = STRING("agent_unknown"),
                                           .problem = true,
-                                          .cause = STRING("no node reports that it copies topics and group offsets"),
+                                          .cause = STRING("no node reports that it mirrors topics and group offsets"),
                                           .remedy = "if this lasts, check the nodes: millrace status"},
                    "");
     }
@@ -90,7 +90,7 @@ static bool explain_verdict(const struct mirror_partition_view *partition, struc
                                      stored->stop_detail.size > 0 ? ": " : "", STRING_ARGS(stored->stop_detail));
         remark->remedy = mirror_stop_remedy(stored->stop);
     } else if (partition->figures.verdict == MIRROR_VERDICT_STALLED) {
-        remark->cause = arena_format(arena, "not copying: %.*s", STRING_ARGS(partition->live.waiting));
+        remark->cause = arena_format(arena, "not mirroring: %.*s", STRING_ARGS(partition->live.waiting));
     } else if (partition->leader < 0) {
         remark->name = STRING("leader_unknown");
         remark->cause = STRING("no leader has reported, so the figures are unknown");
@@ -101,7 +101,7 @@ static bool explain_verdict(const struct mirror_partition_view *partition, struc
     } else if (partition->figures.undrained > 0) {
         remark->cause = partition->figures.lag_records == 0 && partition->figures.open_transactions > 0
                             ? STRING("the promotion waits for a transaction that is open at the source")
-                            : STRING("the promotion waits until all is copied and nothing is written to the source");
+                            : STRING("the promotion waits until all is mirrored and nothing is written to the source");
     } else {
         return false;
     }
@@ -126,7 +126,7 @@ static void remark_on_partition(const struct remark_collector *collector, const 
         add_remark(collector,
                    (struct mirror_remark){.link = topic->link,
                                           .name = STRING("records_lost"),
-                                          .cause = STRING("the source deleted records before they were copied, so "
+                                          .cause = STRING("the source deleted records before they were mirrored, so "
                                                           "neither cluster has them, and consumers here skip them")},
                    subject);
     }

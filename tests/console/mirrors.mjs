@@ -54,7 +54,7 @@ async function cutOver(tab, cluster) {
     await tab.inspect("mirror-differences");
     await cluster.source.run("dev down");
     await tab.go("mirrors/old/partitions");
-    await tab.see(/not copying/);
+    await tab.see(/not mirroring/);
     await tab.inspect("mirror-stalled");
     assert.ok(!(await tab.main.textContent()).includes(cluster.source.bootstrap.split(":")[1]), "the source's port");
     await tab.press("Fail over");

@@ -346,7 +346,7 @@ static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
 
     if (acl->resource_type == ACL_TOPIC && acl->permission == ACL_DENY && acl->operation == ACL_WRITE) {
         findings_add(planner->findings, FINDING_NOTICE, "acl_denies_write", acl->name,
-                     "the source's denial of Write to %.*s is copied; if it only fences the source for the "
+                     "the source's denial of Write to %.*s is mirrored; if it only fences the source for the "
                      "cut-over, delete it here after the promotion", STRING_ARGS(acl->principal));
     }
     if (acl_set_has(planner->scope->acls, acl) || (acl->resource_type == ACL_GROUP && planner->scope->groups_unknown)) {
@@ -354,7 +354,7 @@ static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
     }
     if (locals.count > 0) {
         findings_add_loss(planner->findings, acl_loss(planner, "acl_confined", acl),
-                          "the ACL would also cover %.*s, which does not belong to the link, so it is copied at most "
+                          "the ACL would also cover %.*s, which does not belong to the link, so it is mirrored at most "
                           "for the link's topics and groups; to have all of it, add it here",
                           STRING_ARGS(locals.items[0]));
         plan_confined(planner, acl);
@@ -362,7 +362,7 @@ static void plan_wanted_acl(struct acl_planner *planner, const struct acl *acl)
     }
     if (covers_many(acl)) {
         findings_add(planner->findings, FINDING_NOTICE, "acl_covers_all", acl_subject(planner, acl),
-                     "the ACL is copied, and will also apply to matching names that the link does not copy");
+                     "the ACL is mirrored, and will also apply to matching names outside the link");
     }
     plan_creation(planner, *acl);
 }
@@ -374,11 +374,11 @@ static void report_unwanted_acl(const struct acl_planner *planner, const struct 
     }
     if (acl->resource_type != ACL_TOPIC) {
         findings_add(planner->findings, FINDING_NOTICE, "acl_not_copied", acl->principal,
-                     "its ACLs of the type %s are never copied; add them here if it needs them",
+                     "its ACLs of the type %s are never mirrored; add them here if it needs them",
                      acl_resource_type_name(acl->resource_type));
     } else if (names_absent_topics(planner, acl) && mirror_link_expects_topic(planner->scope->link, acl->name)) {
         findings_add(planner->findings, FINDING_NOTICE, "acl_not_copied", acl_subject(planner, acl),
-                     "the ACL covers no mirror, so it is not copied; add it here if such a topic will be created");
+                     "the ACL covers no mirror, so it is not mirrored; add it here if such a topic will be created");
     }
 }
 
@@ -424,7 +424,7 @@ static void review_local_acl(struct acl_planner *planner, const struct stored_ac
 
         if (locals.count > 0) {
             findings_add(planner->findings, FINDING_NOTICE, "acl_reaches_local", acl_subject(planner, &stored->acl),
-                         "the copied ACL also covers %.*s, which does not belong to the link; delete the ACL here to "
+                         "the mirrored ACL also covers %.*s, which does not belong to the link; delete the ACL here to "
                          "have it confined", STRING_ARGS(locals.items[0]));
         }
     }
@@ -445,12 +445,12 @@ struct acl_plan agent_plan_acls(const struct describe_acls_response *source, con
             !overrides_a_grant_on_imports(&planner, acl)) {
             report_unwanted_acl(&planner, acl);
         } else if (acl_problem(acl) != NULL) {
-            findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl), "the ACL is not copied: %s",
+            findings_add_loss(findings, acl_loss(&planner, "acl_refused", acl), "the ACL is not mirrored: %s",
                               acl_problem(acl));
         } else {
             if (acl_names_group(acl->principal) && !scope->oauth_groups_on) {
                 findings_add_loss(findings, acl_loss(&planner, "acl_without_effect", acl),
-                                  "the ACL is copied, but neither allows nor denies until this cluster has "
+                                  "the ACL is mirrored, but neither allows nor denies until this cluster has "
                                   GROUPS_CLAIM_KEY);
             }
             plan.wanted++;
@@ -487,7 +487,7 @@ void agent_find_missing_acls(const struct describe_acls_response *source, const 
 
         if (acl->resource_type == ACL_TOPIC && !exempt && acl_is_wanted(scope, acl) && !acl_set_has(scope->acls, acl)) {
             findings_add_loss(findings, acl_loss(&planner, "acl_missing", acl),
-                              "the link copies no ACLs; add the ACL here, or give --acls to mirror add or mirror set");
+                              "the link mirrors no ACLs; add the ACL here, or give --acls to mirror add or mirror set");
         }
     }
 }

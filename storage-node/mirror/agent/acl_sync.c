@@ -26,7 +26,7 @@ static void take_source_acls(struct round *round, struct round_call *call)
     } else if (error == ERROR_SECURITY_DISABLED) {
         if (round->link.acls) {
             findings_add(&round->findings, FINDING_NOTICE, "acls_unknown", STRING_NULL,
-                         "the source has no authorizer, so there are no ACLs to copy");
+                         "the source has no authorizer, so there are no ACLs to mirror");
         }
     } else if (round->link.acls) {
         round->acl_sync->failed = true;
@@ -38,7 +38,7 @@ static void take_source_acls(struct round *round, struct round_call *call)
                      "cannot read the source's ACLs: %s", round_call_text(call, error));
     } else if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && round->task != NULL) {
         findings_add(&round->findings, FINDING_NOTICE, "acls_unchecked", STRING_NULL,
-                     "the source has ACLs, which are neither copied nor compared; add them here, or allow the link's "
+                     "the source has ACLs, which are neither mirrored nor compared; add them here, or allow the link's "
                      "user Describe on the source's cluster and use --acls");
     }
 }

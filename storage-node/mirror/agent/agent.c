@@ -329,7 +329,7 @@ static void promotion_timed_out(void *context)
     }
     if (agent->outcome.count == 0) {
         findings_add(&agent->outcome, FINDING_NOTICE, "promotion_timed_out", STRING_NULL,
-                     "the promotion has timed out before the group offsets were copied; allow it more time");
+                     "the promotion has timed out before the group offsets were mirrored; allow it more time");
     }
     job_cancel(job);
     job_hurry(job);

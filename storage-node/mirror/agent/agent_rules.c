@@ -152,7 +152,7 @@ bool agent_settings_are_known(const struct describe_configs_response_results *so
 
         findings_add_loss(findings,
                           (struct loss){.name = "settings_unknown", .subject = name, .topic = name, .size = 1},
-                          "its settings are not copied, so a new mirror keeps all records and is not compacted; allow "
+                          "its settings are unknown, so a new mirror keeps all records and is not compacted; allow "
                           "DescribeConfigs on the topic at the source");
     } else if (source->error_code != ERROR_NONE) {
         findings_add(findings, finding_kind_of_read(source->error_code), "settings_failed", source->resource_name,
@@ -193,7 +193,7 @@ struct copied_settings agent_copied_settings(const struct describe_configs_respo
                 .topic = source->resource_name,
                 .size = 1};
 
-            findings_add_loss(findings, loss, "the source's value is not valid here, and is not copied: %s",
+            findings_add_loss(findings, loss, "the source's value is not valid here, and is not mirrored: %s",
                               problem.text);
         }
     }
@@ -269,7 +269,7 @@ struct string agent_why_undrained(const struct mirror_topic_view *topic, struct 
             return arena_format(arena, "the leader of partition %d has not reported", i);
         }
         if (partition->live.waiting.size > 0) {
-            return arena_format(arena, "partition %d is not copied: %.*s", i, STRING_ARGS(partition->live.waiting));
+            return arena_format(arena, "partition %d is not mirrored: %.*s", i, STRING_ARGS(partition->live.waiting));
         }
         if (partition->figures.last_lag_records > 0) {
             return arena_format(arena, "partition %d lacks %" PRId64 " records", i,

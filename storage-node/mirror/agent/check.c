@@ -14,6 +14,7 @@
 #include "storage-node/mirror/agent/topic_plan.h"
 #include "storage-node/server/shard/service.h"
 
+#include "wire/describe_cluster.h"
 #include "wire/describe_log_dirs.h"
 #include "wire/describe_quorum.h"
 
@@ -65,7 +66,28 @@ static void ask_for_all_topics(struct round *round)
     round_ask_metadata(round, NULL, -1);
 }
 
-/* The Fetch version tells the release closely enough. */
+static void take_source_release(struct round *round, struct round_call *call)
+{
+    const struct describe_cluster_response *response = call->call.response;
+
+    if (response != NULL && response->self_count > 0) {
+        round->result->source_version =
+            arena_format(&round->arena, "Millrace %.*s", STRING_ARGS(response->self->version));
+    }
+}
+
+/* Only Millrace answers this tagged field. */
+static void ask_for_source_release(struct round *round)
+{
+    struct describe_cluster_request *request = round_alloc(round, 0, sizeof(*request));
+
+    describe_cluster_request_init(request);
+    request->include_self = true;
+    round_send(round, &(struct round_call){.call = {.key = API_DESCRIBE_CLUSTER, .request = request},
+                                           .take = take_source_release});
+}
+
+/* The Fetch version tells Kafka's release closely enough. */
 static void name_source_version(struct round *round)
 {
     static const char *const RELEASES[] = {"Kafka 2.1 or 2.2", "Kafka 2.3 to 2.6", "Kafka 2.7 to 3.0",
@@ -103,6 +125,7 @@ static void list_topics(struct round *round)
     result->source_cluster_id = metadata->cluster_id;
     result->topics = round_alloc(round, (size_t)metadata->topics_count, sizeof(*result->topics));
     name_source_version(round);
+    ask_for_source_release(round);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         const struct metadata_response_topics *source = &metadata->topics[i];
         struct mirror_task_result_topics *row = &result->topics[result->topics_count];
@@ -556,7 +579,7 @@ static void report_tiered_size(struct round *round, const struct mirror_task_res
 {
     findings_add(&round->findings, FINDING_NOTICE, "source_tiered", row->name, "it is tiered, and its size is %s; %s",
                  row->bytes >= 0 ? "estimated from some of its records" : "unknown",
-                 row->tiered ? "the mirror is tiered too, but the disks also hold what is copied within "
+                 row->tiered ? "the mirror is tiered too, but the disks also hold what is mirrored within "
                                "remote.local.keep.ms, which --rate limits"
                              : "the mirror cannot be tiered, so all records must fit on the disks");
 }
@@ -604,7 +627,7 @@ static void compare_sizes(struct round *round)
                      capacity_explain(check->capacity, node, full).data);
     } else if (full != NULL) {
         findings_add(&round->findings, FINDING_ERROR, "no_space", STRING_NULL,
-                     "the copies do not fit: %s; add disks, or copy less with --from",
+                     "the mirrors do not fit: %s; add disks, or mirror less with --from",
                      capacity_explain(check->capacity, node, full).data);
     }
 }
@@ -660,7 +683,7 @@ static void report_access(struct round *round)
         round->result->acl_count = round->link.acls ? plan.wanted : -1;
         if (!round->link.acls && plan.counts[ACL_ADD_GRANTS] + plan.counts[ACL_ADD_DENIALS] > 0) {
             findings_add(&round->findings, FINDING_NOTICE, "acls_missing", STRING_NULL,
-                         "%zu of the source's ACLs do not exist here; --acls copies them",
+                         "%zu of the source's ACLs do not exist here; --acls mirrors them",
                          plan.counts[ACL_ADD_GRANTS] + plan.counts[ACL_ADD_DENIALS]);
         }
     }

@@ -17,7 +17,7 @@ static void report_missing_user(struct round *round, struct string name)
     if (image_credential(round->image, name, SASL_SCRAM_SHA_256) == NULL &&
         image_credential(round->image, name, SASL_SCRAM_SHA_512) == NULL) {
         findings_add(&round->findings, FINDING_NOTICE, "user_missing", name,
-                     "the source knows this user, and passwords cannot be copied; if it uses one, create it here");
+                     "the source knows this user, and passwords cannot be mirrored; if it uses one, create it here");
     }
 }
 
@@ -33,7 +33,7 @@ static void take_users(struct round *round, struct round_call *call)
         }
         findings_add(&round->findings, FINDING_NOTICE, "users_unknown", STRING_NULL,
                      "cannot list the source's users, which needs Kafka 2.7 and Describe on its cluster; passwords "
-                     "are never copied, so create its users here");
+                     "are never mirrored, so create its users here");
         return;
     }
     for (int32_t i = 0; i < response->results_count; i++) {
@@ -152,7 +152,7 @@ static void compare_cluster_setting(struct round *round, const struct describe_c
     here = here.data == NULL && entry != NULL ? entry->value.text : here;
     if (string_compare(here, row->value) != 0) {
         findings_add(&round->findings, FINDING_NOTICE, "cluster_setting_differs", row->name,
-                     "it is \"%.*s\" at the source and \"%.*s\" here; no link copies it", STRING_ARGS(row->value),
+                     "it is \"%.*s\" at the source and \"%.*s\" here; no link mirrors it", STRING_ARGS(row->value),
                      STRING_ARGS(here.data != NULL ? here : STRING("")));
     }
 }

@@ -60,7 +60,7 @@ static bool owner_may_configure(struct round *round, const struct followed_group
     for (size_t i = 0; owner.principal.size > 0 && i < count; i++) {
         if (!rpc_user_is_allowed(round->agents->shard->server, &owner, &needs[i])) {
             findings_add_loss(&round->findings, configs_loss(group),
-                              "the group's configs are not copied: the link's owner %.*s needs %s on %s %.*s",
+                              "the group's configs are not mirrored: the link's owner %.*s needs %s on %s %.*s",
                               STRING_ARGS(owner.principal), acl_operation_name(needs[i].operation),
                               acl_resource_type_name(needs[i].type), STRING_ARGS(needs[i].name));
             return false;
@@ -229,7 +229,7 @@ static void change_group_configs(struct round *round)
         }
         if (here != NULL && here->reads_others) {
             findings_add_loss(&round->findings, configs_loss(group),
-                              "the group's configs are not copied, because it reads topics outside the link here; set "
+                              "the group's configs are not mirrored, as it reads topics outside the link here; set "
                               "them by hand, or use --exclude-group if the source's group is another one");
         } else if (owner_may_configure(round, group, group->config_changes) && round->task == NULL) {
             struct mirror_change change = mirror_topic_change(MIRROR_CONFIGURE_GROUP, followed_topic_of(round, group));

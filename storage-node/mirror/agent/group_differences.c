@@ -114,7 +114,7 @@ static void report_not_copied(struct round *round, const struct followed_group *
     }
     if (found.loss.size > 0) {
         findings_add_loss(&round->findings, found.loss,
-                          "the group has committed here, so its offsets on %.*s are not copied, and it may skip "
+                          "the group has committed here, so its offsets on %.*s are not mirrored, and it may skip "
                           "records; reset those offsets, or delete the group here if it reads no promoted topic",
                           STRING_ARGS(found.first_topic));
     }
@@ -164,12 +164,12 @@ void group_differences_report_behind(struct round *round, const struct followed_
     if (stale.loss.size > 0) {
         stale.loss.size = 1; /* one acceptance holds however the group goes on */
         findings_add_loss(&round->findings, stale.loss,
-                          "the group was used here, so its offsets are no longer copied, but it has gone on in %.*s at "
+                          "the group was used here, so its offsets are not mirrored, but it has gone on in %.*s at "
                           "the source, and will repeat or skip records; delete it here if it reads no promoted topic, "
                           "or reset its offsets", STRING_ARGS(stale.first_topic));
     } else if (repeated.data != NULL) {
         findings_add(&round->findings, FINDING_NOTICE, FINDING_GROUP_BEHIND, group->id,
-                     "the group is in use here, so its offsets are no longer copied; it is further in %.*s at the "
+                     "the group is in use here, so its offsets are no longer mirrored; it is further in %.*s at the "
                      "source, and will repeat those records unless you reset its offsets, or delete it here if it "
                      "reads no promoted topic", STRING_ARGS(repeated));
     }

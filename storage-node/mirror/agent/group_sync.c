@@ -307,7 +307,7 @@ static bool find_copy_end(struct round *round, const struct followed_group *grou
         !agent_is_same_topic(topic, &(struct metadata_response_topics){.topic_id = source->id})) {
         if (found != NULL && round->closing) {
             findings_add(&round->findings, FINDING_TRANSIENT, "offsets_not_copied", offset->topic,
-                         "the source no longer has the topic as it was copied");
+                         "the source no longer has the topic as it was mirrored");
         }
         return false;
     }
@@ -338,7 +338,7 @@ static bool owner_may_read(struct round *round, enum acl_resource_type type, str
         return true;
     }
     findings_add(&round->findings, FINDING_ERROR, "offsets_denied", name,
-                 "offsets are not copied: the link's owner %.*s needs Read on this %s", STRING_ARGS(owner.principal),
+                 "offsets are not mirrored: the link's owner %.*s needs Read on this %s", STRING_ARGS(owner.principal),
                  type == ACL_GROUP ? "group" : "topic");
     return false;
 }
@@ -449,7 +449,7 @@ static void take_shown_topics(struct round *round, struct round_call *call)
             if (old->vanished && !shown[round_topic(round, old->topic) - round->topics]) {
                 old->vanished = false;
                 findings_add(&round->findings, FINDING_TRANSIENT, "offsets_unknown", old->topic,
-                             "a coordinator at the source shows neither the topic nor its offsets, so the copies stay");
+                             "a coordinator at the source shows neither the topic nor its offsets, so those here stay");
             }
         }
     }
@@ -582,13 +582,13 @@ static void keep_intact_mirrors(struct round *round)
         }
         if (!mirror_is_read_only(topic->state)) {
             findings_add(&round->findings, FINDING_NOTICE, "topic_promoted", topic->name,
-                         "its offsets are not copied back: it is promoted, so they may name records that the source "
+                         "its offsets are not sent back: it is promoted, so they may name records that the source "
                          "lacks");
         } else if (source == NULL || source->error != ERROR_NONE ||
                    !agent_is_same_topic(topic, &(struct metadata_response_topics){.topic_id = source->id}) ||
                    mirror_stopped_count(round->image, topic, &stopped) > 0) {
             findings_add(&round->findings, FINDING_ERROR, "topic_differs", topic->name,
-                         "its offsets are not copied back: the mirror is stopped, or the source topic is gone");
+                         "its offsets are not sent back: the mirror is stopped, or the source topic is gone");
         } else {
             round->topics[count++] = *topic;
         }

@@ -56,7 +56,7 @@ static bool is_left_out(const struct round *round, const struct mirror_link *lin
 
     topic->kind = MIRROR_TOPIC_LEFT_BEHIND;
     if (mirror_topic_is_internal(source->name)) {
-        topic->why = "names that begin with two underscores are never copied; exclude it from the link";
+        topic->why = "names that begin with two underscores are never mirrored; exclude it from the link";
     } else if (mirror_patterns_find(link->excluded_topics, link->excluded_topics_count, source->name) != NULL) {
         topic->why = "one of this name was deleted here; add it again, or exclude it from the link";
     } else if (source->error_code != ERROR_NONE || source->partitions_count == 0) {
@@ -96,8 +96,8 @@ static bool may_have_leftovers(struct leftover *topic)
     topic->overtaken = promoted && agent_highest_epoch(topic->source) >= topic->mirror.own_epoch;
     if (!agent_is_same_topic(&topic->mirror, topic->source)) {
         topic->kind = "topic_recreated";
-        topic->why = "the topic here is the copy of an earlier one of this name; copy the records that you need with "
-                     "millrace consume --json and produce --json";
+        topic->why = "the topic here is the mirror of an earlier one of this name; transfer the records that you need "
+                     "with millrace consume --json and produce --json";
     }
     return promoted || topic->kind != NULL;
 }

@@ -121,7 +121,7 @@ void notice_groups(struct round *round)
         notice_late_group(round, group);
         if (group->share && source->count > 0) {
             findings_add(&round->findings, FINDING_NOTICE, "share_group", group->id,
-                         "records after its start offsets are delivered again");
+                         "jobs from the first unfinished one on will run again");
         }
         if (group->absent_topic.size > 0 && source->count > 0) {
             findings_add(&round->findings, FINDING_NOTICE, "group_topic_absent", group->id,

@@ -28,7 +28,7 @@ static const char *reversal_refusal(const struct round *round, const struct mirr
     struct mirror_partition stopped;
 
     if (local == NULL || !uuid_equal(topic_image_id(local), theirs->stored->source_id)) {
-        return "it was not copied from the topic that has its name here";
+        return "it was not mirrored from the topic that has its name here";
     }
     if (theirs->stored->state != MIRROR_PROMOTED) {
         return "the other cluster has not promoted it";
@@ -150,7 +150,7 @@ static void measure_head(struct round *round, struct string topic, struct mirror
         cut->lost_records = end - start;
         findings_add(&round->findings, FINDING_NOTICE, "head_discarded", topic,
                      "its oldest records are discarded, because the other cluster's logs start after them; they were "
-                     "left out by --from, or may not have been copied before the failover");
+                     "left out by --from, or may not have been mirrored before the failover");
     }
 }
 
@@ -161,7 +161,7 @@ static void note_other_start(struct round *round, struct string topic, int64_t t
 {
     if (their_start >= 0 && their_start < int64_min(cut->start_offset, cut->cut_offset)) {
         findings_add(&round->findings, FINDING_NOTICE, "head_missing", topic,
-                     "the other cluster still has old records that were deleted here; they are not copied back, and a "
+                     "the other cluster still has old records that were deleted here; they do not come back, and a "
                      "later reversal deletes them there; to keep them, delete the topic here and run millrace mirror "
                      "add");
     } else if (cut->start_offset + cut->lost_records < int64_min(their_start, cut->cut_offset)) {
@@ -183,7 +183,7 @@ static void note_recopy(struct round *round, struct string topic, const struct m
 
     if (config.cleanup_compact && (cut->cut_end > cut->cut_offset || may_have_purged)) {
         findings_add(&round->findings, FINDING_NOTICE, "copied_again", topic,
-                     "it is compacted, so a partition %s is emptied and copied again; only the other cluster has all "
+                     "it is compacted, so a partition %s is emptied and mirrored again; only the other cluster has all "
                      "its records until then",
                      cut->cut_end > cut->cut_offset ? "in which discarded records have replaced earlier ones"
                                                     : "whose tombstones have expired in the other cluster");

@@ -42,7 +42,7 @@ static void follow_leaders(struct round *round)
 
     if (round->status.error != ERROR_NONE) {
         findings_add(&round->findings, FINDING_TRANSIENT, "leaders_unknown", STRING_NULL,
-                     "cannot ask the nodes for the state of the copies: %s", kafka_error_name(round->status.error));
+                     "cannot ask the nodes for the state of the mirrors: %s", kafka_error_name(round->status.error));
     }
     round_refresh(round);
     for (size_t i = 0; i < view->topic_count; i++) {

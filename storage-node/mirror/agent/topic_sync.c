@@ -128,7 +128,7 @@ static void create_mirror(struct round *round, const struct metadata_response_to
 
     if (round->acl_sync != NULL && round->acl_sync->failed) {
         findings_add(&round->findings, FINDING_NOTICE, "topic_waits", source->name,
-                     "the mirror is created when its ACLs have been copied, or the link no longer copies ACLs");
+                     "the mirror is created when its ACLs have been mirrored, or the link no longer mirrors ACLs");
         return;
     }
     change.topic = source->name;

@@ -324,7 +324,7 @@ static void copy_describe(const struct copy *copy, struct mirror_partition_statu
     }
     /* The source may be the only place that still has those records. */
     if (partition_log_damage(partition->log, NULL)) {
-        row->waiting = STRING("copied records are damaged; if millrace status shows no intact replica, delete the "
+        row->waiting = STRING("mirrored records are damaged; if millrace status shows no intact replica, delete the "
                               "mirror and add it again while the source has them");
         return;
     }
@@ -395,7 +395,7 @@ static void copy_find_problems(const struct copy *copy, struct problems *problem
     if (time.now_ns - since_ns >= STALL_UNHEALTHY_NS && copy_waiting(copy, time)[0] != '\0' &&
         !problems_have(problems, PROBLEM_MIRROR_STALLED)) {
         problems_add(problems, PROBLEM_MIRROR_STALLED,
-                     "mirrors cannot copy from their source: see millrace mirror status %s", copy->link->name);
+                     "mirrors cannot follow their source: see millrace mirror status %s", copy->link->name);
     }
 }
 

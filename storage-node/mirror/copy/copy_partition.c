@@ -316,7 +316,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
         return;
     }
     if (status == STATUS_PENDING) {
-        copy_pause(copy, "the last copied batch is being downloaded from the store");
+        copy_pause(copy, "the last mirrored batch is being downloaded from the store");
         return;
     }
     partition_note_position(copy->partition, wanted.owner, offset + 1);
@@ -325,7 +325,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
         copy_rules_last_batch(&copy->rules, &header);
         copier_wake(copy);
     } else {
-        copy_pause(copy, "the last copied batch cannot be read");
+        copy_pause(copy, "the last mirrored batch cannot be read");
     }
 }
 

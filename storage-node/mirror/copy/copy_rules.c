@@ -23,7 +23,7 @@
 #define RESPONSE_SLOW_NS (10 * NS_PER_SECOND)
 #define RESPONSE_LIMIT_RANGE 256 /* the largest limit divided by the smallest */
 
-static const char SOURCE_IS_SHORTER[] = "the source's log is shorter than the copy";
+static const char SOURCE_IS_SHORTER[] = "the source's log is shorter than the mirror";
 
 void copy_rules_init(struct copy_rules *rules)
 {
@@ -570,7 +570,7 @@ void copy_rules_offsets(struct copy_rules *rules, const struct copy_log *log, st
 void copy_rules_epoch_end(struct copy_rules *rules, const struct copy_log *log, int64_t end_offset)
 {
     if (end_offset >= 0 && end_offset < log->end) {
-        stop_diverged(rules, end_offset, "the last copied leader epoch ends earlier at the source");
+        stop_diverged(rules, end_offset, "the last mirrored leader epoch ends earlier at the source");
         return;
     }
     rules->tail.epoch = -1; /* the source may have compacted the whole epoch away, and would report it again */
@@ -585,7 +585,7 @@ void copy_rules_epoch_refused(struct copy_rules *rules, const struct copy_log *l
         copy_rules_epoch_end(rules, log, -1);
     } else {
         copy_rules_stop(rules, MIRROR_STOP_COMPACTED, log->end,
-                        "the last copied batch is gone, and only a user with ClusterAction can rule out a truncation");
+                        "the last mirrored batch is gone, and only a user with ClusterAction can exclude a truncation");
     }
 }
 
@@ -649,7 +649,8 @@ static void verify_by_batch(struct copy_rules *rules, const struct copy_log *log
     } else if (batches_match(rules, first)) {
         set_verified(rules, log, first->partition_leader_epoch);
     } else {
-        stop_diverged(rules, rules->last.header.base_offset, "the source has another batch at the last copied offset");
+        stop_diverged(rules, rules->last.header.base_offset,
+                      "the source has another batch at the last mirrored offset");
     }
 }
 
@@ -696,7 +697,7 @@ static void plan_restart(struct copy_rules *rules, const struct copy_log *log, i
 
     /* The log's last records may not be from this source, for example if a restore has undone a promotion. */
     if (!log->blank && rules->source.epochs_fell) {
-        stop_diverged(rules, log->end, "the source starts beyond the copy, and has lower leader epochs");
+        stop_diverged(rules, log->end, "the source starts beyond the mirror, and has lower leader epochs");
         return;
     }
     const int64_t lost = log->end > 0 || rules->progress.complete.known ? int64_max(offset - needed, 0) : 0;
@@ -876,7 +877,7 @@ static bool take_batch(struct copy_rules *rules, const struct copy_log *log, str
             return true;
         }
         if (batch_last_offset(header) >= log->end && header->record_count > 0) {
-            stop_diverged(rules, header->base_offset, "a batch of the source overlaps the copy's end");
+            stop_diverged(rules, header->base_offset, "a batch of the source overlaps the mirror's end");
             return false;
         }
         response->fill_end = batch_last_offset(header) + 1;

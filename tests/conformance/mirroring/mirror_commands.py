@@ -140,7 +140,9 @@ def bad_input_changes_nothing(stack):
         target.refuses('mirror ' + line.format('closed'), 'connection refused')
         target.run('mirror ' + line.format('self'), code=1)
     target.refuses('mirror reverse old', 'has promoted no topic')
-    expect('a dry run', False, target.result('mirror add old orders --dry-run')['added'])
+    dry_run = target.result('mirror add old orders --dry-run')
+    expect('a dry run', False, dry_run['added'])
+    expect_in('the source', 'Millrace 0.', dry_run['source_version'])
     expect('links', [], target.result('mirror ls')['links'])
 
 
@@ -173,7 +175,7 @@ def mistakes_are_named_before_the_cut_over(stack):
     target.run('mirror failover old --yes')
     expect('remarks on the timeout', [], [remark for remark in target.status()['remarks']
                                           if remark['message'].startswith('orders: the promotion')])
-    target.refuses('mirror add old orders', 'does not copy into its 1 promoted topic', code=0)
+    target.refuses('mirror add old orders', 'no longer mirrors its 1 promoted topic', code=0)
     source.fill('orders', 10, 1)
     target.await_remark('lacks')
     target.refuses('mirror rm old', 'the source has records that the promoted topic lacks')
@@ -200,7 +202,7 @@ def a_queue_follows_until_its_first_member(stack):
     target.refuses('mirror promote old', 'nothing was promoted')
     target.run('mirror accept old queue_stale:jobs')
     target.refuses('mirror check old', 'will repeat or skip records', code=0)
-    target.refuses('mirror promote old', 'are delivered again', code=0)
+    target.refuses('mirror promote old', 'will run again', code=0)
     target.refuses('queue create jobs --attempts 3 --if-not-exists', 'already exists, and keeps its settings', code=0)
     expect('the rest', ['7', '8', '9'], take(target, 3))
 
@@ -642,7 +644,7 @@ def a_changed_password_and_a_lost_source(stack):
     target.refuses('mirror add old orders --acls', 'Describe')
     target.run('mirror add old orders')
     target.await_copy(source, 'orders')
-    for words in ('neither copied nor compared', 'no group has offsets'):
+    for words in ('neither mirrored nor compared', 'no group has offsets'):
         target.refuses('mirror promote old --dry-run', words, code=0)
     source.run('topic create private -p 1')
     source.run('acl add mirror Describe,DescribeConfigs topic:private')
@@ -732,8 +734,8 @@ def a_damaged_copy_is_not_promoted(stack):
     segment.write_bytes(segment.read_bytes().replace(b'intact', b'broken'))
     target.run('dev up')
     target.run('log scrub')
-    target.await_remark('copied records are damaged')
-    target.gives_up('mirror promote old --timeout 8', 'copied records are damaged')
+    target.await_remark('mirrored records are damaged')
+    target.gives_up('mirror promote old --timeout 8', 'mirrored records are damaged')
     target.run('topic delete orders --yes')
     target.run('mirror add old orders')
     target.await_copy(source, 'orders')
@@ -854,7 +856,7 @@ def forgotten_acls_and_late_records_are_named(stack):
         source.run(f'consume {topic} --group clerks -c 1')
     target.link('old', source.port)
     target.run('mirror add old orders')
-    target.await_remark('copies no ACLs')
+    target.await_remark('mirrors no ACLs')
     target.refuses('mirror promote old', 'acl_missing:User:clerk/Allow/Read/Topic/orders')
     target.run('mirror set old --acls')
     wait_until('the copied ACL', HANG_SECONDS, lambda: 'clerk' in target.run('acl ls').stdout)

@@ -211,7 +211,7 @@ def a_failback_restores_what_discarded_records_have_replaced(stack):
     first.link('back', second.port)
     notices = first.run('mirror reverse back --yes').stderr
     first.run('mirror promote back')
-    expect_in('the notice', 'emptied and copied again', notices)
+    expect_in('the notice', 'emptied and mirrored again', notices)
     first.run('store backup')
     first.run('status --wait')
     for order in ([1, 2, 3], [2, 3, 1], [3, 1, 2]):

@@ -99,7 +99,7 @@ static void a_first_copy_shows_its_progress(void **state)
     fixture->live[2].lag_ms = 90000;
     fixture->live[2].records_per_second = 10;
     assert_string_equal(describe(fixture),
-                        "old: catching up, 5 partitions, lag 1500 records and 90 s, 25% copied, about 2 min left");
+                        "old: catching up, 5 partitions, lag 1500 records and 90 s, 25% mirrored, about 2 min left");
     assert_int_equal(fixture->remarks.count, 0);
 }
 
@@ -121,7 +121,7 @@ static void partitions_with_one_cause_share_a_remark(void **state)
         fixture->live[i].source_age_ms = 90000;
     }
     assert_string_equal(describe(fixture), "old: stalled, 5 partitions, lag unknown, 90 s behind");
-    assert_remark(fixture, "orders-0, orders-1, orders-2 and 2 more: not copying: connection refused");
+    assert_remark(fixture, "orders-0, orders-1, orders-2 and 2 more: not mirroring: connection refused");
 }
 
 static void a_stop_names_its_offset_and_remedy(void **state)
