@@ -342,7 +342,7 @@ static void derive(const struct mirror_view *view)
             continue; /* the source may be gone, so only what is known to be missing is a problem */
         }
         if (link->figures.partitions == 0) {
-            escalate(&link->figures, MIRROR_VERDICT_CAUGHT_UP);
+            escalate(&link->figures, MIRROR_VERDICT_EMPTY);
             forget_lag(&link->figures);
         }
         if (link->differences.state == MIRROR_COMPARISON_UNKNOWN) {
@@ -409,8 +409,8 @@ int64_t mirror_source_end(const struct mirror_topic *topic, const struct mirror_
 
 const char *mirror_verdict_name(enum mirror_verdict verdict)
 {
-    static const char *const names[] = {"promoted", "deleted", "caught_up", "catching_up", "promoting", "paused",
-                                        "unknown",  "differs", "stalled",   "stranded",    "stopped"};
+    static const char *const names[] = {"promoted", "deleted", "empty",   "caught_up", "catching_up", "promoting",
+                                        "paused",   "unknown", "differs", "stalled",   "stranded",    "stopped"};
 
     return names[verdict];
 }

@@ -17,6 +17,7 @@
 enum mirror_verdict {
     MIRROR_VERDICT_PROMOTED,
     MIRROR_VERDICT_DELETED, /* the source's topic is gone, and the mirror keeps its records */
+    MIRROR_VERDICT_EMPTY,   /* of a link only: it has no topic, for example because its patterns match none yet */
     MIRROR_VERDICT_CAUGHT_UP,
     MIRROR_VERDICT_CATCHING_UP,
     MIRROR_VERDICT_PROMOTING,

@@ -191,7 +191,8 @@ static void write_link_values(const struct link_metrics *links, size_t count, st
             const struct metric_label labels[] = {
                 links[i].label, {"state", string_of(mirror_verdict_name((enum mirror_verdict)verdict))}};
 
-            if (verdict != MIRROR_VERDICT_STRANDED && verdict != MIRROR_VERDICT_DIFFERS) {
+            if (verdict != MIRROR_VERDICT_STRANDED && verdict != MIRROR_VERDICT_DIFFERS &&
+                verdict != MIRROR_VERDICT_EMPTY) {
                 exposition_count(out, labels, ARRAY_COUNT(labels), links[i].partitions[verdict]);
             }
         }

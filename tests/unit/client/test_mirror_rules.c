@@ -182,6 +182,7 @@ static void a_link_without_a_live_topic_is_not_caught_up(void **state UNUSED)
     assert_int_equal(scene.view.topics[0].figures.lag_ms, -1);
     scene.topic.link = STRING("other");
     assert_int_equal(link_figures(&scene).lag_records, -1);
+    assert_int_equal(link_figures(&scene).verdict, MIRROR_VERDICT_EMPTY);
     arena_deinit(&scene.arena);
 }
 
