@@ -202,10 +202,11 @@ static const char *fill_placeholder(struct filler *filler, struct string whole)
         buffer_append(&filler->value, "$", 1);
         return NULL;
     }
-    char *inside = arena_need(filler->arena, whole.size, 1);
+    const size_t size = whole.size - strlen(OPENING "}");
+    char *inside = arena_need(filler->arena, size + 1, 1);
     struct placeholder placeholder;
 
-    memcpy(inside, whole.data + strlen(OPENING), whole.size - strlen(OPENING) - 1);
+    memcpy(inside, whole.data + strlen(OPENING), size);
     const bool has_provider = split(inside, &placeholder);
     const struct string class_name = has_provider ? declared_class(filler, placeholder.provider) : STRING_NULL;
 

@@ -241,9 +241,9 @@ def replaced_password(teams):
                'keeps its previous password for SCRAM-SHA-256' in done.stderr)
     expect_in('a change of one mechanism', 'can no longer use SCRAM-SHA-256',
               teams.run('user create rita --mechanism SCRAM-SHA-512', text='another\n').stderr)
-    wait_until('the end of the other mechanism', HANG_SECONDS, lambda: [['SCRAM-SHA-512']] == [
+    wait_until('the end of the other mechanism', HANG_SECONDS, lambda: [
         [each['mechanism'] for each in user['credentials']]
-        for user in teams.json('user ls')['users'] if user['name'] == 'rita'])
+        for user in teams.json('user ls')['users'] if user['name'] == 'rita'] == [['SCRAM-SHA-512']])
 
 
 def quotas(teams):

@@ -16,7 +16,7 @@
 #define PROVIDER "org.apache.kafka.common.config.provider."
 #define NODE "node.id=1\ncontroller.quorum.voters=1@c:9093\n"
 
-static const char *const variables[] = {"SHOP_PASSWORD_2=other", "SHOP_PASSWORD=" SECRET, "EMPTY=",
+static const char *const variables[] = {"SHOP_PASSWORD_2=other", ("SHOP_PASSWORD=" SECRET), "EMPTY=",
                                         "NESTED=${env:EMPTY}", "COUNT=6", NULL};
 
 struct fixture {
