@@ -176,7 +176,7 @@ static bool matches_source(struct request *request, struct mirror_selection *sel
         const struct mirror_difference *first = list.items;
 
         return request_fail(request, 409, mirror_loss_is_topic(&first->finding) ? "TOPIC_NOT_MIRRORED" : "DIFFERS",
-                            "%s The copy differs from its source: mend each loss, or use millrace mirror accept. Loss "
+                            "%s A mirror differs from its source: mend each loss, or use millrace mirror accept. Loss "
                             "1 of %zu is %.*s: %.*s.",
                             outcome, list.unaccepted, STRING_ARGS(first->name), STRING_ARGS(first->finding.message));
     }
@@ -205,7 +205,7 @@ static bool await_promotion(struct request *request, const struct mirror_selecti
     return promotion == MIRROR_PROMOTION_DONE ||
            request_fail(request, 409, "NOT_PROMOTED",
                         "Not all topics were promoted in time; the others stay mirrors. Stop the source's producers, "
-                        "wait until the copy has caught up, and try again.");
+                        "wait until the mirrors have caught up, and try again.");
 }
 
 static void seal_promoted_link(struct request *request, struct mirror_selection *selection)

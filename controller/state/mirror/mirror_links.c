@@ -48,7 +48,7 @@ bool mirror_adopt_source(struct mirror_decision *step, bool may_replace)
     }
     if (link->source_cluster_id.size > 0 && (!may_replace || find_unpromoted(step).data != NULL)) {
         return mirror_fail(step, ERROR_INCONSISTENT_CLUSTER_ID,
-                           "Link %.*s copies from cluster %.*s, but its file leads to cluster %.*s.",
+                           "Link %.*s mirrors cluster %.*s, but its file leads to cluster %.*s.",
                            STRING_ARGS(link->name), STRING_ARGS(link->source_cluster_id), STRING_ARGS(id));
     }
     link->source_cluster_id = id;
@@ -65,7 +65,7 @@ bool mirror_decide_identify(struct mirror_decision *step)
     }
     if (mirror_source_is_replaced(&step->link, history_id) && find_unpromoted(step).data != NULL) {
         return mirror_fail(step, ERROR_INCONSISTENT_CLUSTER_ID,
-                           "The mirrors of link %.*s were copied from another history of its source.",
+                           "The mirrors of link %.*s come from another history of its source.",
                            STRING_ARGS(step->link.name));
     }
     step->link.source_history_id = history_id;
@@ -133,7 +133,7 @@ static bool check_patterns(struct mirror_decision *step, enum mirror_list list, 
                                GROUP_PATTERN_MAX);
         }
         if (patterns[i].from_ms < -1) {
-            return mirror_fail(step, ERROR_INVALID_REQUEST, "A copy cannot begin before 1970.");
+            return mirror_fail(step, ERROR_INVALID_REQUEST, "A mirror cannot begin before 1970.");
         }
         added += !lists_pattern(kept, kept_count, text);
     }
@@ -199,7 +199,7 @@ static bool check_named_topic(struct mirror_decision *step, const struct mirror_
 
     if (mirror_topic_is_internal(name)) {
         return mirror_fail(step, ERROR_INVALID_TOPIC_EXCEPTION,
-                           "Topics whose names begin with two underscores are internal, and are never copied.");
+                           "Topics whose names begin with two underscores are internal, and are never mirrored.");
     }
     if (!topic_name_valid(name)) {
         return true;

@@ -105,7 +105,7 @@ bool mirror_decide_raise(struct mirror_decision *step)
 bool mirror_decide_pause(struct mirror_decision *step)
 {
     if (step->topic.state == MIRROR_PROMOTED) {
-        return fail_in_state(step, ERROR_INVALID_UPDATE_VERSION, ", and copies nothing");
+        return fail_in_state(step, ERROR_INVALID_UPDATE_VERSION, ", and no longer follows its source");
     }
     if (step->topic.state != MIRROR_PAUSED) {
         mirror_enter_state(&step->decision, &step->topic, MIRROR_PAUSED);

@@ -62,7 +62,7 @@ static bool take_copied_configs(struct mirror_decision *step)
                                   step->change->configs[i].value);
         } else if (!mirror_config_is_copied(key) &&
                    !(step->change->operation == MIRROR_CREATE && mirror_config_is_initial(key))) {
-            return mirror_fail(step, ERROR_INVALID_CONFIG, "%.*s is not copied from a source.", STRING_ARGS(key));
+            return mirror_fail(step, ERROR_INVALID_CONFIG, "%.*s is never mirrored.", STRING_ARGS(key));
         }
     }
     return true;

@@ -31,7 +31,7 @@ function Pause({ onClose, ...scope }: Scope & Closable) {
     };
     return (
         <FormDialog title={`Pause ${subject(scope)}?`} verb="Pause" action={pause} onClose={onClose}>
-            <p>No records are copied until you resume. Those that the source deletes meanwhile are lost.</p>
+            <p>No records are mirrored until you resume. Those that the source deletes meanwhile are lost.</p>
         </FormDialog>
     );
 }
@@ -44,7 +44,7 @@ function Resume({ onClose, ...scope }: Scope & Closable) {
     };
     return (
         <FormDialog title={`Resume ${subject(scope)}?`} verb="Resume" danger={force} action={resume} onClose={onClose}>
-            <p>This continues the copying, retries stopped partitions and cancels a promotion.</p>
+            <p>This continues the mirroring, retries stopped partitions and cancels a promotion.</p>
             {scope.detail.link.stopped_partitions > 0 && (
                 <Check
                     label="Also partitions that may have missed a tombstone or a transaction marker"
@@ -67,9 +67,10 @@ function Promote({ onClose, ...scope }: Scope & Closable) {
         <FormDialog title={`Promote ${subject(scope)}?`} verb="Promote" danger action={promote} onClose={onClose}>
             <p>
                 This makes {plural(scope.detail.mirrors, "mirror")} writable once the last records and group offsets are
-                copied. It takes up to half a minute; a topic that is not ready by then stays a mirror. {sealing(scope)}
+                mirrored. It takes up to half a minute; a topic that is not ready by then stays a mirror.{" "}
+                {sealing(scope)}
             </p>
-            <Notice tone="warn">Stop the producers at the source first. Later records are not copied.</Notice>
+            <Notice tone="warn">Stop the producers at the source first. Later records are not mirrored.</Notice>
             <Differences of={scope.detail.differences} />
         </FormDialog>
     );
@@ -94,8 +95,8 @@ function Risks({ risks }: { risks: Schema<"MirrorFailover"> }) {
                 </dd>
                 <dt>Group offsets</dt>
                 <dd>
-                    Copied {known(risks.groups_age_ms, (ms) => `${durationMs(ms)} ago`) ?? "at an unknown time"}. Groups
-                    repeat what they have consumed since.
+                    Mirrored {known(risks.groups_age_ms, (ms) => `${durationMs(ms)} ago`) ?? "at an unknown time"}.
+                    Groups repeat what they have consumed since.
                 </dd>
             </dl>
             <Differences of={risks.differences} />

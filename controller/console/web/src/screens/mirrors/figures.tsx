@@ -10,6 +10,7 @@ type Figures = Schema<"MirrorFigures">;
 const VERDICTS: Record<Figures["verdict"], [Tone, string]> = {
     promoted: ["idle", "Promoted"],
     deleted: ["idle", "Deleted at the source"],
+    empty: ["idle", "No mirrors"],
     caught_up: ["good", "Caught up"],
     catching_up: ["busy", "Catching up"],
     promoting: ["busy", "Promoting"],
@@ -27,7 +28,7 @@ export function Verdict({ of: { verdict } }: { of: Figures }) {
 }
 
 /** Promoted topics have no lag, so their figures are not shown. */
-export const copies = ({ verdict }: Figures) => !["promoted", "deleted", "stranded"].includes(verdict);
+export const copies = ({ verdict }: Figures) => !["promoted", "deleted", "empty", "stranded"].includes(verdict);
 
 const copied = (share: number) => (
     <span class="gauge">
@@ -49,12 +50,17 @@ const figure = (title: string, sort: keyof Figures, cell: FigureColumn["cell"], 
 export const STATE: FigureColumn = { title: "State", sort: "verdict", cell: (row) => <Verdict of={row} /> };
 
 export const LAG = [
-    figure("Lag", "lag", (row) => known(row.lag, count), "Offsets that the source has and the copy lacks"),
-    figure("Behind", "lag_ms", (row) => known(row.lag_ms, durationMs), "For how long the copy has lacked a record"),
+    figure("Lag", "lag", (row) => known(row.lag, count), "Offsets that the source has and the mirror lacks"),
+    figure(
+        "Behind",
+        "lag_ms",
+        (row) => known(row.lag_ms, durationMs),
+        "For how long the mirror has lacked a record or contact",
+    ),
 ];
 
 export const PROGRESS = [
-    figure("Copied", "percent_copied", (row) => known(row.percent_copied, copied)),
+    figure("Mirrored", "percent_copied", (row) => known(row.percent_copied, copied)),
     figure("Speed", "bytes_per_second", (row) => known(row.bytes_per_second, byteRate)),
     figure("Time left", "seconds_left", (row) => known(row.seconds_left, duration)),
 ];

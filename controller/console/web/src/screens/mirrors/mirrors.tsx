@@ -86,11 +86,14 @@ function Numbers({ detail: { link, groups_age_ms, groups_copied } }: { detail: D
             <Figure label="Lag" note={known(live?.lag_ms || null, durationMs) ?? ""}>
                 {known(live?.lag, count)}
             </Figure>
-            <Figure label="Copied" note={live?.seconds_left ? `${duration(live.seconds_left)} left` : ""}>
+            <Figure label="Mirrored" note={live?.seconds_left ? `${duration(live.seconds_left)} left` : ""}>
                 {known(live?.percent_copied, percent)}
             </Figure>
             <Figure label="Speed">{known(live?.bytes_per_second, byteRate)}</Figure>
-            <Figure label="Groups copied" note={(live && known(groups_age_ms, (ms) => `${durationMs(ms)} ago`)) ?? ""}>
+            <Figure
+                label="Groups mirrored"
+                note={(live && known(groups_age_ms, (ms) => `${durationMs(ms)} ago`)) ?? ""}
+            >
                 {known(groups_copied, count)}
             </Figure>
         </Figures>
@@ -105,7 +108,7 @@ function LinkSettings({ detail }: { detail: Detail }) {
         Groups: detail.group_patterns.join(", ") || "All",
         "Excluded groups": detail.excluded_groups.join(", ") || "None",
         "Moved here": known(detail.groups_local, (groups) => plural(groups, "group")) ?? "Unknown",
-        ACLs: detail.acls ? "Copied" : "Not copied",
+        ACLs: detail.acls ? "Mirrored" : "Not mirrored",
         "Rate limit": known(detail.rate, (rate) => `${byteRate(rate)} for each node`) ?? "None",
         Owner: detail.owner ?? "None",
         "Source cluster id": detail.source_cluster_id ?? "Unknown",
@@ -190,7 +193,7 @@ export const Mirrors = () => (
             sort="name"
             empty={
                 <>
-                    A link copies topics from another cluster. Create one with <code>millrace mirror add</code>.
+                    A link mirrors topics from another cluster. Create one with <code>millrace mirror add</code>.
                 </>
             }
         />
