@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/fair_limit.h"
 #include "common/base/memory.h"
+#include "common/env/socket_limits.h"
 #include "common/http/https.h"
 #include "common/http/plain_probes.h"
 #include "common/http/slots.h"
@@ -16,6 +17,7 @@
 #include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -494,12 +496,14 @@ static int address_listen(const struct addrinfo *address)
 {
     const int on = 1;
     const int off = 0;
+    const int unsent_max = SOCKET_UNSENT_BYTES_MAX;
     const int descriptor = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
     if (descriptor < 0) {
         return -1;
     }
     (void)setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof(unsent_max));
     if (address->ai_family == AF_INET6) {
         (void)setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
     }

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/socket_limits.h"
 #include "common/runtime/descriptors.h"
 #include "common/runtime/host_cache.h"
 
@@ -176,8 +177,10 @@ static void connect_limit_option(int descriptor, int option, int seconds)
 void connect_tune_socket(int descriptor)
 {
     static const int one = 1;
+    static const int unsent_max = SOCKET_UNSENT_BYTES_MAX;
 
     (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof(unsent_max));
     (void)setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
     connect_limit_option(descriptor, TCP_KEEPIDLE, KEEPALIVE_IDLE_SECONDS);
     connect_limit_option(descriptor, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_SECONDS);

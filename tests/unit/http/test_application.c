@@ -10,6 +10,7 @@
 #include "common/http/http.h"
 
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -17,6 +18,7 @@
 #include <unistd.h>
 
 #define WAIT_REQUEST "GET /app/wait HTTP/1.0\r\n\r\n"
+#define LARGE_BYTES (16 << 20)
 
 static sem_t begun;
 static sem_t cancelled;
@@ -48,6 +50,9 @@ static void probe(void *context, const struct http_request *request, struct http
     if (strcmp(request->path, "/costly") == 0) {
         sem_post(&begun);
         sem_wait(&page_may_end);
+    }
+    if (strcmp(request->path, "/large") == 0) {
+        buffer_append_format(answer->body, "%*s", LARGE_BYTES, "");
     }
     buffer_append_format(answer->body, "alive");
 }
@@ -111,6 +116,39 @@ static void expect_response(int peer, const char *part)
 static void expect(const struct http_server *server, const char *request, const char *part)
 {
     expect_response(send_request(server, request), part);
+}
+
+/* The server's end of the connection `peer`. */
+static int accepted_socket(int peer)
+{
+    struct sockaddr_in own = {0};
+    struct sockaddr_in other = {0};
+    socklen_t size = sizeof(own);
+    int descriptor = 0;
+
+    assert_int_equal(getsockname(peer, (struct sockaddr *)&own, &size), 0);
+    while (getpeername(descriptor, (struct sockaddr *)&other, &(socklen_t){sizeof(other)}) != 0 ||
+           memcmp(&own, &other, sizeof(own)) != 0) {
+        assert_true(++descriptor < FD_SETSIZE);
+    }
+    return descriptor;
+}
+
+static void a_large_response_passes_through_a_bounded_send_queue(void **state)
+{
+    struct http_server *server = start();
+    const int peer = send_request(server, "GET /large HTTP/1.0\r\n\r\n");
+    int unsent_max = 0;
+    socklen_t size = sizeof(unsent_max);
+    static char body[LARGE_BYTES];
+
+    (void)state;
+    assert_int_equal(recv(peer, body, 1, 0), 1);
+    assert_int_equal(getsockopt(accepted_socket(peer), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, &size), 0);
+    assert_in_range(unsent_max, 1, 1024 * 1024);
+    assert_int_equal(recv(peer, body, LARGE_BYTES, MSG_WAITALL), LARGE_BYTES);
+    expect_response(peer, " alive");
+    http_server_stop(server);
 }
 
 static void bodies_are_limited(void **state)
@@ -293,6 +331,7 @@ static void a_request_during_a_stop_gets_503(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(bodies_are_limited),
+cmocka_unit_test(a_large_response_passes_through_a_bounded_send_queue),
                                        cmocka_unit_test(probes_pass_busy_workers),
                                        cmocka_unit_test(a_request_during_a_stop_gets_503),
                                        cmocka_unit_test(slow_clients_give_way),

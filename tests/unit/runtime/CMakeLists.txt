@@ -2,6 +2,7 @@ foreach(part disk lookup loop machine processors service)
     millrace_test(test_runtime_${part} SOURCES test_${part}.c LINK runtime)
 endforeach()
 millrace_test(test_runtime_stream SOURCES ends.c test_stream.c LINK runtime)
+millrace_test(test_runtime_send_queue SOURCES ends.c test_send_queue.c LINK runtime)
 millrace_test(test_runtime_secure SOURCES ends.c test_secure.c LINK runtime)
 # The system does less than it was asked to, when a test says so.
 target_link_options(test_runtime_disk PRIVATE LINKER:--wrap=fsync,--wrap=mincore,--wrap=pread,--wrap=preadv2,--wrap=pwrite,--wrap=pwritev

@@ -6,7 +6,9 @@
 
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 void end_note(struct end *end, const char *what, const char *detail)
 {
@@ -143,6 +145,21 @@ uint8_t *pattern_allocate(size_t size)
         data[i] = (uint8_t)(value >> 24);
     }
     return data;
+}
+
+struct file *temporary_file(struct world *world, const uint8_t *data, size_t size)
+{
+    char path[] = "/tmp/millrace-runtime-XXXXXX";
+    const struct bytes part = bytes_of(data, size);
+    const int descriptor = mkstemp(path);
+    struct file *file;
+
+    assert_true(descriptor >= 0);
+    close(descriptor);
+    assert_int_equal(disk_open(world->env->disk, path, FILE_WRITE, &file), STATUS_OK);
+    assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
+    assert_int_equal(disk_remove(world->env->disk, path), STATUS_OK);
+    return file;
 }
 
 void pair_open(struct pair *pair, struct world *world, size_t size)

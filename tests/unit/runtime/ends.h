@@ -57,6 +57,8 @@ void end_deinit(struct end *end);
 /* Accepts into the end that `context` shows. */
 void accept_end(void *context, struct net_accepted *accepted);
 uint8_t *pattern_allocate(size_t size);
+/* An open file without a name that holds `data`. The caller releases it. */
+struct file *temporary_file(struct world *world, const uint8_t *data, size_t size);
 void pair_open(struct pair *pair, struct world *world, size_t size);
 void pair_close(struct pair *pair, struct world *world);
 /* A connected raw socket with a small receive buffer. */

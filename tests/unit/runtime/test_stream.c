@@ -79,22 +79,6 @@ static void a_handler_may_resume_before_anyone_noticed_the_pause(void **state)
     pair_close(&pair, world);
 }
 
-/* A file with `data` that has no name any more. */
-static struct file *temporary_file(struct world *world, const uint8_t *data, size_t size)
-{
-    char path[] = "/tmp/millrace-runtime-XXXXXX";
-    const struct bytes part = bytes_of(data, size);
-    const int descriptor = mkstemp(path);
-    struct file *file;
-
-    assert_true(descriptor >= 0);
-    close(descriptor);
-    assert_int_equal(disk_open(world->env->disk, path, FILE_WRITE, &file), STATUS_OK);
-    assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
-    assert_int_equal(disk_remove(world->env->disk, path), STATUS_OK);
-    return file;
-}
-
 static void file_parts_and_memory_parts_arrive_in_order(void **state)
 {
     struct world *world = *state;
