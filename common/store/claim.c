@@ -84,13 +84,24 @@ static bool note_is(const char *note, const char *kind, int64_t *token)
     return true;
 }
 
+/* A node pings at each claim until it is answered. Two answers would have one name, which a store may refuse. */
+static void listing_add_ping(struct claim_listing *listing, int64_t token)
+{
+    for (size_t i = 0; i < listing->ping_count && i < PINGS_MAX; i++) {
+        if (listing->pings[i] == token) {
+            return;
+        }
+    }
+    listing->pings[listing->ping_count++ % PINGS_MAX] = token;
+}
+
 static void listing_add_note(struct claim_listing *listing, const char *note)
 {
     int64_t token;
 
     listing->answered |= note_is(note, NOTE_PONG, &token) && token == listing->token;
     if (note_is(note, NOTE_PING, &token)) {
-        listing->pings[listing->ping_count++ % PINGS_MAX] = token;
+        listing_add_ping(listing, token);
     }
 }
 

@@ -14,12 +14,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
+#include <time.h>
 #include <unistd.h>
 
 #define DIGEST_PIECE_BYTES ((size_t)256 << 10)
 #define MD5_SIZE 16
 #define HTTP_PARTIAL_CONTENT 206
 #define HTTP_BAD_REQUEST 400
+#define HTTP_TOO_MANY_REQUESTS 429
 #define HTTP_NOT_IMPLEMENTED 501
 /* Of a response whose body means nothing. */
 #define IGNORED_BODY_MAX ((size_t)64 << 10)
@@ -103,6 +105,21 @@ static enum status operation_send(struct s3_operation *operation, struct store_h
                                                                    : store_fail(call, status, "%s", refusal);
 }
 
+/* Writes or removes one object. Some stores allow one change of a name per second, and refuse the next with 429. The
+ * callers' back-offs begin far below that, and repeat whole tasks, which would change the same names again. So the
+ * request itself waits for that second, once. Amazon throttles with 503, which is left to the callers. */
+static enum status operation_change(struct s3_operation *operation, struct store_http_request request)
+{
+    const enum status status = operation_send(operation, request);
+
+    if (status != STATUS_BUSY || operation->response.status != HTTP_TOO_MANY_REQUESTS) {
+        return status;
+    }
+    (void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+    operation->call->problem[0] = '\0';
+    return store_call_is_cancelled(operation->call) ? STATUS_CLOSED : operation_send(operation, request);
+}
+
 static const char *header_in_base64(struct arena *arena, const char *name, struct bytes value)
 {
     struct buffer text = {0};
@@ -152,12 +169,15 @@ static enum status s3_put(struct store *store, struct store_call *call, const ch
         store_u32(digest, body->crc);
         request.headers[0] = header_in_base64(&operation.arena, "x-amz-checksum-crc32c", bytes_of(digest, 4));
         request.headers[1] = "x-amz-sdk-checksum-algorithm: CRC32C";
-        status = operation_send(&operation, request);
+        status = operation_change(&operation, request);
         const bool refused = status == STATUS_INVALID && (operation.response.status == HTTP_BAD_REQUEST ||
                                                           operation.response.status == HTTP_NOT_IMPLEMENTED);
 
         if (status == STATUS_OK ? operation.response.has_crc32c : !refused) {
             return operation_end(&operation, status);
+        }
+        if (status == STATUS_OK) {
+            operation.s3->md5 = true; /* even if the repetition fails, or each retry would write the name twice */
         }
         call->problem[0] = '\0';
     }
@@ -165,7 +185,7 @@ static enum status s3_put(struct store *store, struct store_call *call, const ch
     if (status == STATUS_OK) {
         request.headers[0] = header_in_base64(&operation.arena, "content-md5", bytes_of(digest, MD5_SIZE));
         request.headers[1] = NULL;
-        status = operation_send(&operation, request);
+        status = operation_change(&operation, request);
     }
     if (status == STATUS_OK) {
         operation.s3->md5 = true;
@@ -213,7 +233,7 @@ static enum status s3_remove(struct store *store, struct store_call *call, const
 
     operation_begin(&operation, store, call);
     request.url = s3_object_url(&operation.arena, &operation.s3->bucket, name);
-    const enum status status = operation_send(&operation, request);
+    const enum status status = operation_change(&operation, request);
 
     /* Amazon reports success for a missing key, but other servers do not. */
     return operation_end(&operation, status == STATUS_NOT_FOUND ? STATUS_OK : status);

@@ -8,6 +8,7 @@
 
 #include "common/runtime/store/folder.h"
 #include "common/runtime/store/open.h"
+#include "common/store/claim.h"
 #include "common/store/marker.h"
 
 #include <errno.h>
@@ -214,6 +215,25 @@ static void an_unmounted_folder_is_not_an_empty_store(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void repeated_pings_get_one_answer(void **state)
+{
+    const struct store_name folder = {"claims/"};
+    struct store_claims found;
+    bool answered;
+
+    (void)state;
+    for (int64_t number = 1; number <= 2; number++) {
+        assert_int_equal(
+            store_claim_ping(world.store, &world.call, &folder, (struct store_claim){.number = number}, 7, &answered),
+            STATUS_OK);
+    }
+    const uint64_t before = store_read_counters(world.store).calls[STORE_PUT];
+
+    assert_int_equal(store_claim_put(world.store, &world.call, &folder, (struct store_claim){.number = 3}, &found),
+                     STATUS_OK);
+    assert_int_equal(store_read_counters(world.store).calls[STORE_PUT] - before, 2); /* the claim and the answer */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +241,7 @@ int main(void)
         TEST(a_name_appears_after_its_contents_are_durable),
         TEST(the_leftovers_of_a_crash_are_removed),
         TEST(an_unmounted_folder_is_not_an_empty_store),
+        TEST(repeated_pings_get_one_answer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,6 +16,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #define S3 "remote.storage.s3."
@@ -236,6 +237,39 @@ static void a_refused_crc_is_replaced_by_md5(void **state)
         assert_null(strstr(request(0), "checksum"));
         assert_null(strstr(request(0), "encryption"));
     }
+}
+
+static void a_name_that_was_just_changed_is_changed_again_after_a_second(void **state)
+{
+    struct timespec before;
+    struct timespec after;
+
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    script(200, NULL, NULL); /* the CRC is ignored, so the upload is repeated */
+    script_error(429, "SlowDown");
+    script(200, NULL, NULL);
+    assert_int_equal(clock_gettime(CLOCK_MONOTONIC, &before), 0);
+    assert_int_equal(store_put_bytes(world.store, &world.call, "a/b", CONTENTS), STATUS_OK);
+    assert_int_equal(clock_gettime(CLOCK_MONOTONIC, &after), 0);
+    assert_true(after.tv_sec > before.tv_sec); /* a lower bound, which no load on the machine can break */
+    expect_signed(0, "se:cret", "content-md5: ");
+    script_error(429, "SlowDown");
+    script(204, NULL, NULL);
+    assert_int_equal(remove_object(), STATUS_OK);
+    assert_int_equal(store_read_counters(world.store).failures[STORE_PUT], 0);
+}
+
+static void an_ignored_crc_is_remembered_although_the_repetition_fails(void **state)
+{
+    (void)state;
+    assert_int_equal(open_bucket(NULL, KEYS), STATUS_OK);
+    script(200, NULL, NULL);
+    script_error(503, "SlowDown");
+    assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_BUSY);
+    script(200, NULL, NULL);
+    assert_int_equal(store_put_bytes(world.store, &world.call, "a", CONTENTS), STATUS_OK);
+    expect_signed(0, "se:cret", "content-md5: ");
 }
 
 static enum status open_encrypted(const char *encryption, const char *key)
@@ -765,6 +799,8 @@ int main(void)
         TEST(every_upload_is_verified),
         TEST(errors_are_told_apart),
         TEST(a_refused_crc_is_replaced_by_md5),
+        TEST(a_name_that_was_just_changed_is_changed_again_after_a_second),
+        TEST(an_ignored_crc_is_remembered_although_the_repetition_fails),
         TEST(only_uploads_ask_for_encryption),
         TEST(incomplete_responses_give_no_bytes),
         TEST(a_listing_follows_its_tokens),
