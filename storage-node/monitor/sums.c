@@ -26,6 +26,7 @@ static void sum_traffic(struct topic_traffic *sums, const struct topic_traffic *
 {
     sums->bytes_in += traffic->bytes_in;
     sums->bytes_out += traffic->bytes_out;
+    sums->bytes_rejected += traffic->bytes_rejected;
     sums->records_in += traffic->records_in;
     sums->produces += traffic->produces;
     sums->produces_failed += traffic->produces_failed;

@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 
 /* The size of a topic's series, without its name. */
-#define LINES_BYTES 912
+#define LINES_BYTES 984
 
 struct chosen_topic {
     struct uuid id;
@@ -28,6 +28,9 @@ static const struct topic_family families[] = {
      TRAFFIC(bytes_in)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_bytesout_total", "Record bytes sent to consumers.",
      TRAFFIC(bytes_out)},
+    {METRIC_COUNTER, "kafka_server_brokertopicmetrics_bytesrejected_total",
+     "Record bytes refused for good: too large, invalid or not allowed; with acks=0, after any error.",
+     TRAFFIC(bytes_rejected)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_messagesin_total", "Records received from producers.",
      TRAFFIC(records_in)},
     {METRIC_COUNTER, "kafka_server_brokertopicmetrics_totalproducerequests_total",

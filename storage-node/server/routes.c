@@ -19,6 +19,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
 #include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/produce/produce_errors.h"
 #include "storage-node/server/produce/produce_handlers.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/server/share/share_handlers.h"
@@ -232,6 +233,7 @@ static bool fail_produce(struct rpc_request *request, struct rpc_error error)
             row->partition_responses[j].base_offset = -1;
         }
     }
+    (void)produce_errors_count(request);
     return body->acks != 0;
 }
 

@@ -22,6 +22,7 @@
 #include "storage-node/server/produce/batch_order.h"
 #include "storage-node/server/produce/convert.h"
 #include "storage-node/server/produce/handover.h"
+#include "storage-node/server/produce/produce_errors.h"
 #include "storage-node/server/produce/produce_handlers.h"
 #include "storage-node/server/shard/replica_selector.h"
 #include "storage-node/server/shard/service.h"
@@ -31,31 +32,6 @@
 /* And their bytes, unless it is one batch: they are read for the checksum, and copied. Clients send a megabyte at most
  * unless they are told otherwise. */
 #define PRODUCE_BYTES_PER_TURN THRESHOLD("produce.bytes_per_turn", (size_t)1088 << 10, 1, 1000)
-
-/* How many partitions of a topic failed; counted where there is such a topic. */
-static uint32_t produce_failures(const struct produce *produce, const struct produce_response_responses *answer)
-{
-    const struct image *image = produce->scatter.home->image;
-    const struct topic_image *topic;
-    uint32_t count = 0;
-    uint32_t unexpected = 0;
-
-    for (int32_t i = 0; i < answer->partition_responses_count; i++) {
-        unexpected += traffic_is_failure(answer->partition_responses[i].error_code) ? 1 : 0;
-        count += answer->partition_responses[i].error_code != ERROR_NONE ? 1 : 0;
-    }
-    if (count > 0) {
-        topic = produce->scatter.request->version >= 13 ? image_topic_by_id(image, answer->topic_id)
-                                                        : image_topic_by_name(image, answer->name);
-        if (topic != NULL) {
-            struct topic_traffic *traffic = traffic_of(&produce->scatter.home->traffic, topic_image_id(topic));
-
-            traffic->errors += count;
-            traffic->produces_failed += unexpected;
-        }
-    }
-    return count;
-}
 
 /* Moves the lists of invalid records into the response (KIP-467), whose arena only the home loop may use. A client
  * fails the records that are not listed too, but not as invalid. */
@@ -90,12 +66,8 @@ static void produce_finish(struct scatter *scatter)
 {
     const struct produce *produce = CONTAINER_OF(scatter, struct produce, scatter);
     struct rpc_request *request = scatter->request;
-    const struct produce_response *response = request->response;
-    bool failed = false;
+    const bool failed = produce_errors_count(request);
 
-    for (int32_t i = 0; i < response->responses_count; i++) {
-        failed |= produce_failures(produce, &response->responses[i]) > 0;
-    }
     produce_name_invalid_records(produce);
     if (produce->acks == 0) {
         /* Nobody reads an answer; closing the connection is the only way to say that something failed. */

@@ -12,6 +12,7 @@ struct topic_traffic {
     struct uuid id;
     uint64_t bytes_in; /* of appended batches, as their producers sent them */
     uint64_t bytes_out;
+    uint64_t bytes_rejected; /* of batches that their producers will not send again */
     uint64_t records_in;
     uint64_t produces; /* a request counts once for each partition that it names */
     uint64_t produces_failed;
