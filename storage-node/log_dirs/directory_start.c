@@ -12,6 +12,12 @@
 
 #include <stdio.h>
 
+/* After a failed write a file system can keep failing until it is mounted again, although its device has recovered. The
+ * status does not tell this from a full disk, because a thin volume reports its failed writes as a lack of space. */
+#define REPLAY_REMEDY                                                                                                  \
+    "free space if the disk is full; otherwise unmount and mount its file system, or reboot; then start the node "     \
+    "again; do not delete the write-ahead log"
+
 enum status directory_lock(struct disk *disk, const char *directory, struct file **lock)
 {
     enum status status;
@@ -94,7 +100,8 @@ enum status directory_recover_wal(struct disk *disk, const char *directory, cons
         } while (status == STATUS_NO_SPACE && space_reserve_release(disk, directory));
     }
     if (status != STATUS_OK) {
-        trace_error("wal_replay_failed", T_TEXT("path", directory), T_TEXT("why", status_text(status)));
+        trace_error("wal_replay_failed", T_TEXT("path", directory), T_TEXT("why", status_text(status)),
+                    T_TEXT("what_to_do", REPLAY_REMEDY));
     }
     if (status == STATUS_OK && result.files > 0) {
         trace_info("wal_replayed", T_TEXT("path", directory), T_UINT("bytes", result.bytes));

@@ -1,6 +1,7 @@
 /* Log directories: whose they are, where partitions lie, what the checkpoints and the clean mark promise. */
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/trace/control.h"
 #include "storage-node/cluster/incarnation.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_copy.h"
@@ -616,6 +617,34 @@ static void a_clean_mark_without_an_epoch_does_not_outweigh_a_write_ahead_log(vo
     }
 }
 
+static bool collect_line(void *lines, const char *line, size_t size)
+{
+    buffer_append(lines, line, size);
+    return true;
+}
+
+static void a_failed_replay_names_its_remedy(void **state)
+{
+    struct fixture *fixture = *state;
+    struct buffer lines = {0};
+    struct trace *trace =
+        trace_create(&(struct trace_options){.level = TRACE_ERROR, .write = collect_line, .context = &lines});
+
+    must_open(fixture);
+    write_file(fixture, "/a/.millrace_wal.0000000000000001", "");
+    fixture->disk.fail_at = fixture->disk.operations + 1;
+    trace_install(trace);
+    (void)!directories_begin(fixture->directories);
+    trace_install(NULL);
+    trace_destroy(trace);
+    buffer_append(&lines, "", 1);
+    const char *event = strstr((const char *)lines.data, "wal_replay_failed");
+
+    assert_non_null(event);
+    assert_non_null(strstr(event, "unmount and mount its file system"));
+    buffer_deinit(&lines);
+}
+
 static void a_directory_with_partitions_never_opened_cannot_be_marked_clean(void **state)
 {
     struct fixture *fixture = *state;
@@ -936,6 +965,7 @@ int main(void)
         TEST(only_who_has_lost_nothing_knows_his_last_epoch),
         TEST(after_a_clean_stop_a_directory_is_alive_at_once),
         TEST(a_clean_mark_without_an_epoch_does_not_outweigh_a_write_ahead_log),
+        TEST(a_failed_replay_names_its_remedy),
         TEST(a_directory_with_partitions_never_opened_cannot_be_marked_clean),
         TEST(a_disk_that_fails_at_any_point_is_a_problem_with_words),
         TEST(a_registration_is_repeated_until_its_epoch_is_written),
