@@ -553,13 +553,14 @@ static void append_finding_text(struct buffer *text, const struct finding *findi
     buffer_append(text, "\n", 1);
 }
 
-/* What needs doing comes last, and the errors at its end, where a terminal still shows them. */
+/* What needs doing comes last, and the errors at its end, where a terminal still shows them. Of the other findings, the
+ * production checklist shows only the failures that --accept covers. */
 static void append_findings_text(struct buffer *text, const struct findings *findings)
 {
     const char *heading = "What needs doing:\n";
 
     for (const struct finding *finding = findings->first; finding != NULL; finding = finding->next) {
-        if (!finding_needs_action(findings, finding)) {
+        if (findings->production ? finding->severity == SEVERITY_ACCEPTED : !finding_needs_action(findings, finding)) {
             append_finding_text(text, finding, findings->production);
             heading = "\nWhat needs doing:\n";
         }
@@ -595,12 +596,12 @@ static void print_findings(struct cli *cli, const struct findings *findings, boo
     cli_list_end(cli);
     if (!cli->json) {
         append_findings_text(text, findings);
-        buffer_append_format(text, "\n%zu error%s, %zu warning%s", errors, errors == 1 ? "" : "s", warnings,
-                             warnings == 1 ? "" : "s");
+        buffer_append_format(text, "%s%zu error%s, %zu warning%s", text->size > 0 ? "\n" : "", errors,
+                             errors == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s");
         if (production) {
-            buffer_append_format(text, ", %zu unchecked, %zu accepted: %s for production",
+            buffer_append_format(text, ", %zu unchecked, %zu accepted, %zu ok: %s for production",
                                  findings->counts[SEVERITY_UNCHECKED], findings->counts[SEVERITY_ACCEPTED],
-                                 passed ? "ready" : "not ready");
+                                 findings->counts[SEVERITY_OK], passed ? "ready" : "not ready");
         }
         buffer_append(text, "\n", 1);
         (void)cli_print(buffer_bytes(text));

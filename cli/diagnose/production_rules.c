@@ -30,6 +30,7 @@ static const struct check {
     {"in_sync", OF_TOPICS, "all replicas are in sync"},
     {"min_isr", OF_SERVERS | OF_TOPICS, "min.insync.replicas is at least 2, and below the replication factor"},
     {"durability", OF_SERVERS | OF_TOPICS, "records are synced before they are acknowledged"},
+    {"journal", OF_SERVERS, "no server has found its data on ext4 without a journal"},
     {"unclean_election", OF_SERVERS | OF_TOPICS, "unclean leader election is off"},
     {"racks", OF_SERVERS | OF_TOPICS, "every replicated partition survives the loss of a rack"},
     {"hosts", OF_SERVERS, "no host has nodes of several racks"},
@@ -48,7 +49,7 @@ enum rule_id {
     FEW_CONTROLLERS, CONTROLLERS_TOGETHER,
     FEW_NODES, DEFAULT_FACTOR, DEFAULT_FACTOR_HIGH, INTERNAL_FACTOR, TOPIC_FACTOR, TOPIC_OUT_OF_SYNC,
     DEFAULT_MIN_ISR, INTERNAL_MIN_ISR, TOPIC_MIN_ISR_LOW, TOPIC_MIN_ISR_HIGH,
-    DEFAULT_DURABILITY, TOPIC_DURABILITY, DEFAULT_UNCLEAN, TOPIC_UNCLEAN,
+    DEFAULT_DURABILITY, TOPIC_DURABILITY, NO_JOURNAL, DEFAULT_UNCLEAN, TOPIC_UNCLEAN,
     NO_RACK, FEW_RACKS, DRAINED_RACK, TOPIC_PLACEMENT, SHARED_HOST,
     ANONYMOUS, PRESUMES_MEMBERS, NO_AUTHORIZER, ALLOWS_EVERYONE, PUBLIC_ACL, PLAINTEXT, STORE_PLAINTEXT, EXPIRES,
     NO_STORE, OTHER_STORE, METADATA_BACKUP, OFFSETS_BACKUP, TOPIC_UNCOVERED, TOPIC_COPIES, BRIEF_BACKUPS,
@@ -105,6 +106,9 @@ static const struct rule {
                             "remove log.durability from the nodes' files and from the dynamic settings"},
     [TOPIC_DURABILITY] = {"durability", "a power cut can lose acknowledged records",
                           "millrace config set topic TOPIC durability=fsync"},
+    [NO_JOURNAL] = {"journal", "ext4 has no journal there, so a power cut can lose synced data",
+                    "on one machine at a time: stop the servers, unmount the file system, run tune2fs -j DEVICE, mount "
+                    "it, and start them"},
     [DEFAULT_UNCLEAN] = {"unclean_election", "new topics allow unclean leader election",
                          "remove unclean.leader.election.enable from the file and from the dynamic settings"},
     [TOPIC_UNCLEAN] = {"unclean_election", "an unclean leader election can lose acknowledged records",
@@ -384,6 +388,11 @@ static void judge_setup(struct verdict *verdict, const struct production_server 
 
     for (enum rule_id rule = 0; rule < RULE_COUNT; rule++) {
         flag_if(verdict, broken[rule], rule, server->name, NULL);
+    }
+    for (int32_t i = 0; i < setup->unjournaled_dirs_count; i++) {
+        const char *path = arena_copy_string(verdict->arena, setup->unjournaled_dirs[i]).data;
+
+        flag(verdict, NO_JOURNAL, arena_format(verdict->arena, "%s directory %s", server->name, path).data, path);
     }
     for (int32_t i = 0; i < setup->listeners_count; i++) {
         judge_listener(verdict, server->name, &setup->listeners[i]);

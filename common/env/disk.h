@@ -58,6 +58,7 @@ enum sync_below {
 struct file_system {
     char name[16]; /* of its type, such as "ext4" */
     enum sync_below sync_below;
+    bool lacks_journal; /* it is known to be ext4 without one, where a power failure can lose synced data */
 };
 
 struct disk_ops {

@@ -7,11 +7,15 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #define ERRORS_SINCE_MAJOR 5
 #define ERRORS_SINCE_MINOR 8
@@ -55,6 +59,36 @@ struct file_system file_system_classify(uint32_t type, const char *release)
     return found;
 }
 
+bool file_system_sysfs_path(dev_t device, const char *kind, const char *file, char path[PATH_MAX])
+{
+    char target[PATH_MAX] = "";
+
+    (void)snprintf(path, PATH_MAX, "/sys/dev/block/%u:%u", major(device), minor(device));
+    const char *name = readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
+
+    return name != NULL && snprintf(path, PATH_MAX, "/sys/fs/%s%s/%s", kind, name, file) < PATH_MAX;
+}
+
+/* ext4 names its journal's thread there, or writes "<none>". */
+static bool ext4_lacks_journal(const char *path)
+{
+    char entry[PATH_MAX];
+    struct stat facts;
+
+    if (stat(path, &facts) != 0 || !file_system_sysfs_path(facts.st_dev, "ext4", "journal_task", entry)) {
+        return false;
+    }
+    FILE *file = fopen(entry, "re");
+
+    if (file == NULL) {
+        return false;
+    }
+    const bool lacks = fgetc(file) == '<';
+
+    (void)fclose(file);
+    return lacks;
+}
+
 enum status file_system_of_path(struct disk *disk, const char *path, struct file_system *file_system)
 {
     struct statfs facts;
@@ -65,6 +99,7 @@ enum status file_system_of_path(struct disk *disk, const char *path, struct file
         return status_from_errno(errno);
     }
     *file_system = file_system_classify((uint32_t)facts.f_type, kernel.release);
+    file_system->lacks_journal = facts.f_type == EXT4_SUPER_MAGIC && ext4_lacks_journal(path);
     return STATUS_OK;
 }
 

@@ -237,7 +237,8 @@ static struct setup_backup stored_copies(const struct node *node, bool internal)
 void node_report_self(struct service *service, struct rpc_request *request)
 {
     const struct node *node = CONTAINER_OF(service, struct node, service);
-    const struct self_facts facts = {
+    const struct directories *directories = service->directories;
+    struct self_facts facts = {
         .config = service->config,
         .image = node->image,
         .env = node->env,
@@ -249,8 +250,14 @@ void node_report_self(struct service *service, struct rpc_request *request)
         .state_backup = stored_copies(node, true),
         .topic_backup = stored_copies(node, false),
         .descriptor_limit = node->options.descriptor_limit,
+        .unjournaled_dirs = arena_need(&request->arena, directories_count(directories), sizeof(struct string)),
     };
 
+    for (size_t i = 0; i < directories_count(directories); i++) {
+        if (node->file_systems[i].lacks_journal) {
+            facts.unjournaled_dirs[facts.unjournaled_dirs_count++] = string_of(directories_path(directories, i));
+        }
+    }
     rpc_report_self(request, &facts);
     sync_method_report(node, request);
 }

@@ -6,14 +6,15 @@ import contextlib
 import os
 import random
 import signal
+import subprocess
 import time
 
 from cluster import wait_until
 from ledgers import Bulk, Compacted, Offsets, Topics, Transactions
 from load import Load, Violation
 from power_disk import PowerDisk
-from processes import Cluster
-from suite import HANG_SECONDS, Failure
+from processes import BIN, Cluster
+from suite import HANG_SECONDS, Failure, expect
 
 CUTS_SMALL, CUTS_FULL = 4, 40
 # Checkpoints, segment rolls, compaction and deletion all happen between two cuts.
@@ -161,9 +162,30 @@ def a_loss_is_noticed(suite, kind, chance):
         raise Failure('records that were never synced have survived a power cut')
 
 
+def doctor_asks_for_a_journal(suite, journal):
+    name = f'journal-{journal}'
+    with contextlib.ExitStack() as stack:
+        disk = PowerDisk(suite.directory, f'{name}-disk', 'ext4', [] if journal else ['-O', '^has_journal'])
+        stack.callback(disk.remove)
+        cluster = Cluster(suite, name, settings={'log.dirs': f'{disk.path}/node'},
+                          controller_settings={'metadata.log.dir': f'{disk.path}/controller'})
+        stack.callback(cluster.stop)
+        cluster.start()
+        lines = subprocess.run(
+            [f'{BIN}/millrace', 'doctor', '--production', '-b', cluster.bootstrap, '--timeout', str(HANG_SECONDS)],
+            check=False, capture_output=True, text=True, timeout=2 * HANG_SECONDS).stdout.splitlines()
+        named = ''.join(line for line in lines if line.startswith('error') and line.endswith('[journal]'))
+        expect('the servers without a journal', [] if journal else ['node', 'controller'],
+               [role for role in ('node', 'controller') if f'directory {disk.path}/{role}' in named])
+        expect('lines of checks that have passed', [], [line for line in lines if line.startswith('ok')])
+        expect('the last line counts them', True, ' ok: not ready' in lines[-1])
+
+
 def run(suite):
     seed = int(os.environ.get('HOSTILE_SEED', random.randrange(1 << 32)))
     print(f'    seed {seed}')
+    suite.test('doctor accepts ext4 with a journal', doctor_asks_for_a_journal, suite, True)
+    suite.test('doctor refuses ext4 without a journal', doctor_asks_for_a_journal, suite, False)
     for kind in ('ext4', 'xfs'):
         suite.test(f'{kind}: a cut loses unsynced records', a_loss_is_noticed, suite, kind, random.Random(seed))
         suite.test(f'{kind}: one machine', nothing_acknowledged_is_lost, suite, f'power-{kind}', [kind],

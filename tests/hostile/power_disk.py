@@ -27,9 +27,9 @@ def enter_mount_namespace():
 
 
 class PowerDisk:
-    """Raises Skip if this machine cannot mount the file system `kind`."""
+    """Raises Skip if this machine cannot mount the file system `kind`. `options` are for mkfs."""
 
-    def __init__(self, folder, name, kind):
+    def __init__(self, folder, name, kind, options=()):
         self.kind = kind
         self.path = os.path.realpath(os.path.join(folder, name))
         self.image = self.path + '.image'
@@ -42,7 +42,7 @@ class PowerDisk:
         os.makedirs(self.path)
         with open(self.image, 'wb') as file:
             file.truncate(IMAGE_BYTES)
-        command([f'mkfs.{kind}', '-q', self.image], HANG_SECONDS)
+        command([f'mkfs.{kind}', '-q', *options, self.image], HANG_SECONDS)
         try:
             self.mount()
         except Failure as failure:

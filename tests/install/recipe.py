@@ -204,8 +204,9 @@ def a_local_cluster_fails() -> None:
         HOST.millrace("topic", "create", "single", "--replicas", "1", "--config", "durability=memory")
         HOST.millrace("topic", "create", "strict", "--config", "min.insync.replicas=3")
         errors = doctor()["error"]
-        assert set(errors) == {"controllers", "replicas", "min_isr", "durability", "unclean_election", "racks", "tls",
-                               "authentication", "acls", "backup", "topic_backup", "metrics", "scrapes"}, errors
+        assert set(errors) - {"journal"} == {  # that check depends on the file system of the test's machine
+            "controllers", "replicas", "min_isr", "durability", "unclean_election", "racks", "tls", "authentication",
+            "acls", "backup", "topic_backup", "metrics", "scrapes"}, errors
         assert errors["replicas"] == errors["durability"] == "topic single;", errors
         assert errors["min_isr"] == "node 1, node 2, node 3;topic strict;", errors
         assert errors["unclean_election"] == "controller 101, controller 102, controller 103;", errors

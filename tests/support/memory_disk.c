@@ -563,7 +563,8 @@ static enum status memory_file_system(struct disk *base, const char *path, struc
     const struct memory_disk *disk = CONTAINER_OF(base, struct memory_disk, disk);
 
     (void)path;
-    *found = (struct file_system){"memory", disk->ignores_sync_below ? SYNC_BELOW_UNKNOWN : SYNC_BELOW_WORKS};
+    *found = (struct file_system){.name = "memory",
+                                  .sync_below = disk->ignores_sync_below ? SYNC_BELOW_UNKNOWN : SYNC_BELOW_WORKS};
     return STATUS_OK;
 }
 

@@ -98,9 +98,9 @@ static size_t expect(const char *expected)
 static void a_majority_of_controllers_must_survive(void **state)
 {
     (void)state;
-    assert_int_equal(expect(""), 16);
+    assert_int_equal(expect(""), 17);
     facts.server_count--;
-    assert_int_equal(expect("controllers(controllers)"), 15);
+    assert_int_equal(expect("controllers(controllers)"), 16);
     servers[C2].host = servers[C3].host = STRING("elsewhere");
     expect("controllers(controller 2, controller 3)");
     servers[C3].host = STRING("elsewhere");
@@ -121,6 +121,18 @@ static void every_server_needs_safe_defaults(void **state)
     setups[N3].fsync = false;
     setups[C2].unclean_election = true;
     expect("durability(node 3) unclean_election(controller 2)");
+}
+
+static void ext4_needs_a_journal(void **state)
+{
+    struct string paths[] = {STRING("/data"), STRING("/scratch")};
+
+    (void)state;
+    setups[N2].unjournaled_dirs = setups[C3].unjournaled_dirs = paths;
+    setups[N2].unjournaled_dirs_count = 2;
+    setups[C3].unjournaled_dirs_count = 1;
+    exception = "journal:/scr*";
+    expect("journal(node 2 directory /data, controller 3 directory /data) +journal(node 2 directory /scratch)");
 }
 
 static void every_topic_needs_safe_replication(void **state)
@@ -234,7 +246,7 @@ static void no_acl_may_open_everything_to_everybody(void **state)
     allow_everybody(ACL_ALL, ACL_TOPIC, "news");
     expect("");
     facts.public_acls = NULL;
-    assert_int_equal(expect("?production(ACLs)"), 15);
+    assert_int_equal(expect("?production(ACLs)"), 16);
 }
 
 static void backups_must_exist_and_be_recent(void **state)
@@ -279,7 +291,7 @@ static void what_is_unknown_never_passes(void **state)
     facts.server_count = 2;
     expect("?production(nodes, controllers) replicas(nodes) racks(nodes)");
     facts.topic_count--;
-    assert_int_equal(expect("?production(topics)"), 8);
+    assert_int_equal(expect("?production(topics)"), 9);
     topics[ORDERS].described = false;
     exception = "min_isr";
     expect("?production(topic orders)");
@@ -299,7 +311,7 @@ static void exceptions_cover_only_what_they_name(void **state)
     expect("tls(node 1 listener MAIN) +tls(node 1 listener HTTP)");
     setups[N1].has_store = false;
     exception = "backup";
-    assert_int_equal(expect("+backup(node 1)"), 15);
+    assert_int_equal(expect("+backup(node 1)"), 16);
     exception = "backup";
     expect("!production(cluster)");
     assert_true(production_exception_valid("tls") && production_exception_valid("tls:*"));
@@ -323,6 +335,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_majority_of_controllers_must_survive, reset),
         cmocka_unit_test_setup(every_server_needs_safe_defaults, reset),
+        cmocka_unit_test_setup(ext4_needs_a_journal, reset),
         cmocka_unit_test_setup(every_topic_needs_safe_replication, reset),
         cmocka_unit_test_setup(the_real_placement_must_survive_a_rack, reset),
         cmocka_unit_test_setup(a_drained_rack_does_not_count, reset),

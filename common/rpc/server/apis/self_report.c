@@ -135,7 +135,9 @@ static void report_setup(const struct self_facts *facts, struct arena *arena,
         .cordoned = node && image_broker_is_cordoned(facts->image, self->id),
         .active = facts->active,
         .state_backup = facts->state_backup,
-        .topic_backup = facts->topic_backup};
+        .topic_backup = facts->topic_backup,
+        .unjournaled_dirs = facts->unjournaled_dirs,
+        .unjournaled_dirs_count = facts->unjournaled_dirs_count};
     setup->state_backup.interval_ms = config_int64(config, "remote.backup.interval.ms");
     setup->topic_backup.interval_ms = config_int64(config, "remote.backup.topic.interval.ms");
     if (node) {

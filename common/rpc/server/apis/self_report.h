@@ -24,6 +24,8 @@ struct self_facts {
     bool active; /* this and the rest are as in struct server_setup */
     struct setup_backup state_backup;
     struct setup_backup topic_backup;
+    struct string *unjournaled_dirs; /* must last as long as the request */
+    int32_t unjournaled_dirs_count;
 };
 
 /* Fills the field if the request asks for it. Does not complete the request. */
