@@ -41,7 +41,9 @@ static void node_directory_failed(struct env_message *message)
                 T_STATUS("why", failure->status));
     if (directories_working(node->service.directories) == 0) {
         memory_free(failure);
-        node->options.fatal(node->options.context, "all log directories have failed: check the disks and log.dirs");
+        node->options.fatal(node->options.context,
+                            "all log directories have failed: check the disks and log.dirs; after a failed write, "
+                            "unmount and mount the file system, or reboot, before the next start");
         return;
     }
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
