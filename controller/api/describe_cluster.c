@@ -3,7 +3,6 @@
 #include "controller/api/api.h"
 
 #include "common/config/monitoring_config.h"
-#include "common/env/disk.h"
 #include "common/mirror/mirror.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/rpc/server/apis/store_check.h"
@@ -69,12 +68,8 @@ static void report_self(struct rpc_request *request, const struct machine *machi
 {
     const struct store_keeper_status store = store_keeper_status(machine->keeper);
     struct string *directory = arena_need(&request->arena, 1, sizeof(*directory));
-    struct file_system file_system;
 
     *directory = string_of(machine->options.quorum.directory);
-    const bool lacks_journal = ((const struct describe_cluster_request *)request->body)->include_self &&
-                               disk_file_system(request->env->disk, directory->data, &file_system) == STATUS_OK &&
-                               file_system.lacks_journal;
     const struct self_facts facts = {.config = machine->options.config,
                                      .image = machine->image,
                                      .env = request->env,
@@ -84,7 +79,7 @@ static void report_self(struct rpc_request *request, const struct machine *machi
                                      .keystore = machine->options.keystore,
                                      .active = machine->active,
                                      .unjournaled_dirs = directory,
-                                     .unjournaled_dirs_count = lacks_journal ? 1 : 0,
+                                     .unjournaled_dirs_count = machine->lacks_journal ? 1 : 0,
                                      .state_backup = {.stored = store.backed_up, .age_ms = store.backup_age_ms}};
 
     rpc_report_self(request, &facts);

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
+#include "common/env/disk.h"
 #include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "controller/state/feature_table.h"
@@ -403,6 +404,10 @@ enum status machine_create(struct env *env, const struct machine_options *option
         machine_free(machine);
         return status;
     }
+    struct file_system file_system;
+
+    machine->lacks_journal =
+        disk_file_system(env->disk, options->quorum.directory, &file_system) == STATUS_OK && file_system.lacks_journal;
     if (machine->leader_id == QUORUM_ID_UNKNOWN) {
         env_timer_start(env, &machine->orphan_timer, 2 * options->quorum.election_timeout_ms * NS_PER_MS);
     }

@@ -101,6 +101,7 @@ struct machine {
     struct image *image;   /* committed */
     struct image *offered; /* of a snapshot that a leader has sent, until it is restored; or NULL */
     bool failed;
+    bool lacks_journal; /* of the directory's file system; asked once, because a hung disk must not block the loop */
     uint16_t http_port; /* on which the HTTP listener has opened; 0: none */
     _Atomic int64_t scraped_ms; /* see struct monitor_server */
 
