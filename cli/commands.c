@@ -405,7 +405,7 @@ static const struct example top_examples[] = {
 };
 static const struct option doctor_options[] = {
     {"production", 0, NULL, "also check replication, racks, security, backups and metrics; what is unknown fails"},
-    {"accept", 0, "CHECK[:PATTERN]", "let a production check fail, or only these topics or listeners" MAY_BE_REPEATED},
+    {"accept", 0, "CHECK[:PATTERN]", "let a production check fail, or only for these subjects" MAY_BE_REPEATED},
     NO_OPTION,
 };
 static const struct example doctor_examples[] = {

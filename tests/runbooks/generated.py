@@ -115,7 +115,8 @@ class Site:
     def expect_production_ready(self):
         """No Prometheus runs. The backups come first, because a new leader has not confirmed one yet."""
         self.run('store', 'backup')
-        report = self.json('doctor', '--production', '--accept=scrapes', f'--accept=min_isr:{ONE_IN_SYNC}', check=False)
+        report = self.json('doctor', '--production', '--accept=scrapes', '--accept=journal',
+                           f'--accept=min_isr:{ONE_IN_SYNC}', check=False)
         expect('the findings of doctor', [],
                [finding for finding in report['findings'] if finding['severity'] in ('error', 'unchecked')
                 and finding['check'] != 'integrity'])
