@@ -170,7 +170,7 @@ const char *backup_content_format(int64_t records, int64_t bytes, char text[BACK
 {
     char size[SIZE_TEXT_MAX];
 
-    (void)snprintf(text, BACKUP_CONTENT_TEXT_MAX, "%" PRId64 " record%s%s%s", records, records == 1 ? "" : "s",
+    (void)snprintf(text, BACKUP_CONTENT_TEXT_MAX, "%" PRId64 " offset%s%s%s", records, records == 1 ? "" : "s",
                    bytes >= 0 ? ", " : "", bytes >= 0 ? size_format(bytes, size) : "");
     return text;
 }

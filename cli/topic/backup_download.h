@@ -27,7 +27,8 @@ void backup_download_deinit(struct backup_download *download);
 bool backup_download_check(const struct backup_download *download, struct string topic, const char *state, bool cut);
 /* Writes those faults as members of an open object. */
 void backup_download_json(const struct backup_download *download, struct json_writer *json);
-/* "1000 records, 12 KiB", or without the size if `bytes` is negative. Returns `text`. */
+/* "1000 offsets, 12 KiB", or without the size if `bytes` is negative. Returns `text`. The store's figures count
+ * offsets, which include transaction markers and records that compaction has removed. */
 #define BACKUP_CONTENT_TEXT_MAX 80
 const char *backup_content_format(int64_t records, int64_t bytes, char text[BACKUP_CONTENT_TEXT_MAX]);
 

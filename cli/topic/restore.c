@@ -261,6 +261,7 @@ int topic_restore_command(struct cli *cli)
     } else {
         change.topic_id = body->topics->topic_id;
         change.new_name = string_of(new_name);
+        change.request_id = (int64_t)(env_random(cli->session->env) | 1);
         change.replication_factor = (int16_t)replicas;
         change.skip_space_check = arguments_has(&cli->arguments, "force");
         restored = restore_topic(admin, body->topics, change);

@@ -53,6 +53,7 @@ void tier_backup_status_json(const struct tier_backup_status *status, struct jso
 struct restore_source {
     struct uuid topic_id; /* the original's present id, if it was undeleted since; zero: the topic was not restored */
     int64_t before_ms;
+    int64_t request_id; /* of the change; 0: it had none */
 };
 
 struct restore_source tier_restore_source(const struct image *image, struct uuid topic_id);

@@ -252,6 +252,7 @@ struct restore_source tier_restore_source(const struct image *image, struct uuid
     struct restore_source source = {.topic_id = id_of(take_word(&value))};
 
     source.before_ms = take_number(&value);
+    source.request_id = take_number(&value);
     if (!uuid_is_zero(source.topic_id) && !tier_was_used(image, source.topic_id)) {
         const struct uuid successor = tier_successor(image, source.topic_id);
 
@@ -593,7 +594,8 @@ void tier_restore_source_store(struct record_list *records, const struct image *
     char id[UUID_TEXT_SIZE + 1];
 
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE,
-        arena_format(records->arena, "%s %" PRId64, uuid_format(source.topic_id, id), source.before_ms));
+        arena_format(records->arena, "%s %" PRId64 " %" PRId64, uuid_format(source.topic_id, id), source.before_ms,
+                     source.request_id));
 }
 
 void tier_turned_off_store(struct record_list *records, const struct image *image, struct uuid topic_id)

@@ -162,7 +162,8 @@ enum tier_operation {
     /* topic_id, of a topic that exists; new_name; before_ms; replication_factor unless -1. Creates a topic from the
      * whole copies that were the newest at that time (earlier_copies.h). Needs Read on the topic and Create on the new
      * name. POLICY_VIOLATION: it has no such copy, the time is in the future, or the copies do not fit on the disks
-     * (unless skip_space_check). Else CreateTopics' errors. */
+     * (unless skip_space_check). Else CreateTopics' errors. A request that is sent again succeeds again if it has a
+     * request_id; any other finds that the name exists. */
     TIER_RESTORE,
     TIER_OPERATION_COUNT
 };

@@ -415,7 +415,8 @@ static bool create_restored(const struct tier_step *step)
     return step->result->error_code == ERROR_NONE;
 }
 
-/* Whether the change repeats a restore that has succeeded. */
+/* Whether this very request has created the topic, and its response was lost. Equal arguments do not show that: the
+ * topic of an earlier request may have been changed since. */
 static bool is_restored(const struct tier_step *step)
 {
     const struct image *image = step->decision->image;
@@ -427,7 +428,7 @@ static bool is_restored(const struct tier_step *step)
     }
     const struct restore_source source = tier_restore_source(image, topic_image_id(topic));
 
-    if (!uuid_equal(source.topic_id, step->change->topic_id) || source.before_ms != step->change->before_ms) {
+    if (source.request_id == 0 || source.request_id != step->change->request_id) {
         return false;
     }
     step->result->topic_id = topic_image_id(topic);
@@ -439,7 +440,7 @@ static bool is_restored(const struct tier_step *step)
 static bool restore(struct tier_step *step)
 {
     const struct decision *decision = step->decision;
-    const struct restore_source source = {step->change->topic_id, step->change->before_ms};
+    const struct restore_source source = {step->change->topic_id, step->change->before_ms, step->change->request_id};
     const struct topic_image *original = image_topic_by_id(decision->image, source.topic_id);
 
     if (original == NULL) {

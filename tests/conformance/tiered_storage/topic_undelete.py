@@ -133,8 +133,9 @@ class Undelete(LoadedCluster):
         for _ in range(3):
             self.run('produce', 'ledger', input='new\n')
             self.run('store', 'backup')
-        expect_in('the preview', '1000 records', self.attempt('topic', 'restore', *undo).stderr)
+        expect_in('the preview', '1000 offsets', self.attempt('topic', 'restore', *undo).stderr)
         await_equal('the restored records', records, lambda: self.records('ledger-old'))
+        expect_in('a second restore', 'already exists', self.refusal('topic', 'restore', *undo))
         expect('the live records', ['new'] * 3, self.records('ledger'))
 
         await_equal('the newest listed copy', 3, lambda: copies()[0]['records'])

@@ -369,6 +369,7 @@ static bool comeback_run(struct comeback *comeback, struct tier_change change)
     struct incremental_alter_configs_request request;
 
     change.new_name = string_of(comeback->name);
+    change.request_id = (int64_t)sim_now_ns(scene->world);
     tier_change_request(&request, &change);
     if (change.operation == TIER_RESTORE) {
         bucket_rest(undo->bucket);

@@ -665,6 +665,7 @@ static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
 
     change.new_name = STRING("mine");
     change.before_ms = 1001;
+    change.request_id = -7;
     ACCEPTED(CONFIG_TOPIC, "c", "retention.ms", "5");
     report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
     allow_bob(fixture, ACL_CREATE, "mine");
@@ -688,6 +689,24 @@ static void a_restore_needs_a_copy_and_the_right_to_read(void **state)
     decide(fixture);
     assert_true(decide_change(fixture, change).may_expire);
     assert_true(string_is(image_config(fixture->image, CONFIG_TOPIC, STRING("other"), STRING("retention.ms")), "5"));
+}
+
+static void another_request_with_the_same_arguments_finds_that_the_topic_exists(void **state)
+{
+    struct fixture *fixture = *state;
+    struct tier_change change = tier_change_of(TIER_RESTORE, create_copied(fixture, "c"));
+
+    change.before_ms = 1001;
+    report_copies(fixture, 0, listed_copy(5000, 0), listed_copy(1000, 10));
+    for (int64_t id = 0; id <= 1; id++) {
+        change.new_name = id == 0 ? STRING("without-id") : STRING("with-id");
+        change.request_id = id;
+        decide(fixture);
+        assert_int_equal(decide_change(fixture, change).error_code, ERROR_NONE);
+        change.request_id = 2 * id;
+        decide(fixture);
+        assert_int_equal(decide_change(fixture, change).error_code, ERROR_TOPIC_ALREADY_EXISTS);
+    }
 }
 
 static void a_restore_tells_what_it_brings_back_and_refuses_the_future(void **state)
@@ -817,6 +836,7 @@ int run_tier_tests(void)
         TEST(a_deletion_waits_for_a_backup_of_its_own),
         TEST(the_copies_of_one_round_make_one_restore_point),
         TEST(a_restore_needs_a_copy_and_the_right_to_read),
+        TEST(another_request_with_the_same_arguments_finds_that_the_topic_exists),
         TEST(a_restore_tells_what_it_brings_back_and_refuses_the_future),
         TEST(a_repeated_deletion_spares_a_new_topic_of_the_name),
         TEST(requests_about_the_store_need_rights),

@@ -286,6 +286,7 @@ static inline void start_restore(struct rig *rig, const char *topic, int64_t bef
 
     change.before_ms = before_ms;
     change.new_name = string_of(name);
+    change.request_id = (int64_t)sim_now_ns(rig->scene.world);
     send_change(rig, change);
 }
 
