@@ -32,7 +32,7 @@ bool whole_copy_has_object(const struct manifest *manifest, int64_t digest)
     return false;
 }
 
-static bool copy_is_complete(const struct store_inventory *inventory, const struct manifest *manifest)
+bool whole_copy_is_complete(const struct store_inventory *inventory, const struct manifest *manifest)
 {
     for (uint32_t i = 0; i < manifest->objects.count; i++) {
         if (!inventory_has_object(inventory, &manifest->objects.entries[i])) {
@@ -60,7 +60,7 @@ enum status whole_copy_next(struct whole_copy_search *search, struct store *stor
             search->skipped = 0; /* those were written later still */
             continue;
         }
-        if (status == STATUS_OK && copy_is_complete(search->inventory, manifest) &&
+        if (status == STATUS_OK && whole_copy_is_complete(search->inventory, manifest) &&
             !whole_copy_has_object(manifest, search->filter.damaged_object)) {
             return STATUS_OK;
         }

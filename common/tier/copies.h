@@ -15,6 +15,9 @@ int64_t whole_copy_object_digest(const char *name);
 /* Whether the copy has the object with this digest; false for 0. */
 bool whole_copy_has_object(const struct manifest *manifest, int64_t digest);
 
+/* Whether the manifest is that of a whole copy, and the inventory has all its objects. */
+bool whole_copy_is_complete(const struct store_inventory *inventory, const struct manifest *manifest);
+
 /* Which copies count; all zero: all complete ones. */
 struct whole_copy_filter {
     bool strict;            /* a manifest that cannot be read fails the search, and is not skipped */

@@ -14,6 +14,7 @@
 #include "common/tier/copies.h"
 #include "common/tier/earlier_copies.h"
 #include "storage-node/backup/backups.h"
+#include "storage-node/backup/copy_history.h"
 #include "storage-node/replica/partition_read.h"
 
 /* One copy of a partition that the shard leads. Zero it first; it can be used again once it has ended. */
@@ -22,10 +23,11 @@ struct copy_upload {
     struct shard *shard;
     struct topic_partition partition;
     int32_t leader_epoch;
+    struct copy_history *history; /* borrowed until `done`, and used on a worker */
     bool erase; /* remove the partition's copies instead */
     bool accepts_loss; /* go on despite `lacks_records` */
-    /* Whether to remove what is no longer needed, before and after the copy. That reads every retained manifest, and
-     * otherwise only the newest is read. An erasure needs the first. */
+    /* Whether to remove what is no longer needed, before and after the copy. That reads the retained manifests that
+     * `history` lacks, and otherwise only the newest is read. An erasure needs the first. */
     bool prunes_before;
     bool prunes_after;
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
@@ -70,7 +72,7 @@ struct copy_upload {
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     bool pinned;               /* a restore is reading the topic's copies */
     int64_t expired_ms;        /* copies that were replaced before this time go, except for the newest ones */
-    struct store_name name;    /* of `next` */
+    struct store_name name;    /* of `next`; empty until its objects are stored */
 };
 
 /* Whether the topic's leaders may erase the copies that they do not renew. */

@@ -48,6 +48,7 @@ static void target_release(struct copy_schedule *schedule, struct copy_target *t
     target_set_failing(schedule, target, false);
     list_remove(&target->urgent_link);
     buffer_deinit(&target->copies);
+    copy_history_deinit(&target->history);
 }
 
 struct copy_target *copy_target_of(struct copy_schedule *schedule, const struct partition *partition, bool erase)
@@ -264,6 +265,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .shard = shard,
         .partition = target->key,
         .leader_epoch = target->leader_epoch,
+        .history = &target->history,
         .erase = target->erase,
         .accepts_loss = target_accepts_loss(target, shard, &sources),
         .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),

@@ -46,6 +46,7 @@ struct copy_target {
     int64_t whole_ms;          /* `whole_ns` by the wall clock */
     int64_t oldest_ms;         /* this and the next are those of a struct copy_list */
     struct buffer copies;
+    struct copy_history history; /* the job's, while `running` */
 
     int64_t removal_end; /* a trim or a deletion of the topic wants the records below it */
     int64_t cut_end;     /* the newest copy lacks the outcome of a transaction with removed records below it; 0: none */

@@ -20,8 +20,6 @@
 #include "storage-node/tier/tier.h"
 
 #define COPY_OBJECT_BYTES THRESHOLD("backup.object_bytes", (size_t)16 << 20, 1000, 20000)
-/* However old they are, so that there is one to fall back on. */
-#define COPIES_KEPT 2
 /* So many objects of the previous copy that fit into one are merged. Each periodic copy of a slow partition adds a
  * small object, and every manifest lists them all. */
 #define COPY_MERGE_OBJECTS THRESHOLD("backup.merge_objects", 200U, 2, 8)
@@ -30,14 +28,6 @@
 #define COPY_EXTENSION_MAX_MS 3600000
 
 /* --- on a worker --- */
-
-static void keep_name(const struct store_inventory *inventory, bool *kept, const char *name)
-{
-    const struct inventory_item *item = store_inventory_find(inventory, name);
-
-    ASSERT(item != NULL); /* the copy is complete */
-    kept[item - inventory->items] = true;
-}
 
 /* Raises *sequence above those of the inventory's manifests. Fails for a deposed leader, which must not prune, because
  * its successor reuses objects. */
@@ -57,71 +47,6 @@ static enum status upload_check_epochs(struct copy_upload *upload, const struct 
         *sequence = key.kind == STORE_KIND_MANIFEST && key.number >= *sequence ? key.number + 1 : *sequence;
     }
     return STATUS_OK;
-}
-
-/* The open transactions of which a deletion has removed records. */
-static int32_t cut_transactions(const struct manifest *manifest)
-{
-    int32_t count = 0;
-
-    for (uint32_t i = 0; i < manifest->open_count; i++) {
-        count += manifest->open[i].aborted;
-    }
-    return count;
-}
-
-static struct tier_copy listed_copy(const struct manifest *manifest)
-{
-    return (struct tier_copy){.written_ms = manifest->written_ms,
-                              .records = manifest->end_offset - manifest->start_offset,
-                              .bytes = (int64_t)manifest_bytes(manifest),
-                              .undecided = cut_transactions(manifest)};
-}
-
-/* Lists the complete copies that stay, marks their objects, and makes the newest one `previous`. Sets *doubtful if one
- * that would stay for its retention cannot be read now. That ends when the copy after it has expired. Without
- * `all` it stops after the newest. */
-static enum status upload_find_copies(struct copy_upload *upload, struct whole_copy_search *search, bool all,
-                                      bool *kept, bool *doubtful)
-{
-    const struct store_inventory *inventory = search->inventory;
-    enum status status = STATUS_OK;
-    bool retained = false; /* the next copy was replaced within the retention */
-    int64_t next_ms = -1;  /* when that was written */
-
-    manifest_deinit(&upload->previous);
-    upload->previous_epoch = -1;
-    upload->kept = (struct copy_list){0};
-    while (upload->kept.count == 0 || (all && (upload->kept.count < COPIES_KEPT || retained))) {
-        const uint32_t skipped = search->skipped;
-        struct manifest manifest = {0};
-        struct store_key key;
-
-        status = whole_copy_next(search, upload->task.store, &upload->task.call, &manifest);
-        *doubtful |= retained && search->skipped > skipped;
-        if (status != STATUS_OK) {
-            break;
-        }
-        if (manifest.written_ms == next_ms && cut_transactions(&manifest) > 0) {
-            manifest_deinit(&manifest); /* the next copy has extended it */
-            continue;
-        }
-        next_ms = manifest.written_ms;
-        retained = manifest.written_ms >= upload->expired_ms;
-        copy_list_add(&upload->kept, listed_copy(&manifest));
-        kept[search->position] = true;
-        for (uint32_t j = 0; j < manifest.objects.count; j++) {
-            keep_name(inventory, kept, manifest.objects.entries[j].name.text);
-        }
-        if (upload->kept.count == 1 &&
-            store_name_parse(string_of(inventory->items[search->position].name.text), &key)) {
-            upload->previous = manifest;
-            upload->previous_epoch = key.epoch;
-        } else {
-            manifest_deinit(&manifest);
-        }
-    }
-    return status == STATUS_END ? STATUS_OK : status;
 }
 
 static void keep_earlier_epochs(const struct store_inventory *inventory, bool *kept, int32_t epoch)
@@ -144,30 +69,38 @@ static enum status upload_erase_inherited(struct copy_upload *upload)
     return status;
 }
 
-/* Finds the newest copy. With `prune` it removes everything but the copies that stay, which also collects what failed
- * attempts have left. A manifest may have been damaged only on its way here, so nothing is removed after such a read
- * unless the copy that was just written is intact. A failed removal fails only an erasure: copies go on in a store that
- * denies deletions. */
+/* Finds the newest copy, and makes it `previous` unless the survey follows the upload of `next`. With `prune` it
+ * removes everything but the copies that stay, which also collects what failed attempts have left. A manifest may have
+ * been damaged only on its way here, so nothing is removed after such a read unless the copy that was just written is
+ * complete. A failed removal fails only an erasure: copies go on in a store that denies deletions. */
 static enum status upload_survey(struct copy_upload *upload, bool prune, int64_t *sequence)
 {
     struct store_task *task = &upload->task;
     struct store_inventory inventory = {0};
     enum status status =
         store_inventory_load(&inventory, task->store, &task->call, store_folder_of_partition(&upload->location).text);
-    struct whole_copy_search search = {.inventory = &inventory, .position = inventory.count};
     bool *kept = memory_alloc_zero(inventory.count, sizeof(*kept));
-    bool doubtful = false;
+    struct copy_survey survey = {.inventory = &inventory,
+                                 .all = prune,
+                                 .expired_ms = upload->expired_ms,
+                                 .own_name = upload->name.text,
+                                 .own = &upload->next,
+                                 .newest = upload->name.text[0] == '\0' ? &upload->previous : NULL,
+                                 .kept = kept};
 
     status = status == STATUS_OK ? upload_check_epochs(upload, &inventory, sequence) : status;
     if (status == STATUS_OK && !upload->erase) {
-        status = upload_find_copies(upload, &search, prune, kept, &doubtful);
+        manifest_deinit(&upload->previous);
+        status = copy_survey_run(&survey, upload->history, task->store, &task->call);
+        upload->previous_epoch = survey.newest_epoch;
+        upload->kept = survey.list;
     }
     if (upload->in_grace) {
         keep_earlier_epochs(&inventory, kept, upload->leader_epoch);
     }
     const struct inventory_item *own = store_inventory_find(&inventory, upload->name.text);
     const bool stored = own != NULL && kept[own - inventory.items];
-    const bool safe = prune && (search.skipped == 0 || stored) && !doubtful && !upload->pinned;
+    const bool safe = prune && (survey.skipped == 0 || stored) && !survey.doubtful && !upload->pinned;
     enum status removal =
         status == STATUS_OK && safe ? store_inventory_erase(&inventory, task->store, &task->call, kept) : status;
 
@@ -225,11 +158,11 @@ static enum status upload_object_work(struct store_task *task)
     return status;
 }
 
-/* Reading the new manifest back may have failed on the way. A trim would then name the previous copy as its undo. */
+/* The listing may lack a part of the new copy. A trim would then name the previous copy as its undo. */
 static void upload_list_own_copy(struct copy_upload *upload)
 {
     const struct copy_list found = upload->kept;
-    const struct tier_copy own = listed_copy(&upload->next);
+    const struct tier_copy own = copy_figures(&upload->next);
 
     if (found.count > 0 && found.copies[0].written_ms == own.written_ms) {
         upload->kept.copies[0] = own;
@@ -336,7 +269,7 @@ static void upload_extend(struct copy_upload *upload, const struct partition *pa
     const struct manifest *previous = &upload->previous;
     const int64_t sequence = upload->next.sequence;
 
-    if (cut_transactions(previous) > 0 && upload->next.start_offset <= previous->end_offset &&
+    if (copy_figures(previous).undecided > 0 && upload->next.start_offset <= previous->end_offset &&
         upload->purged_end <= previous->end_offset &&
         env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
         manifest_deinit(&upload->next);
@@ -374,7 +307,7 @@ static void upload_note_undecided(struct copy_upload *upload, const struct parti
     partition_log_undecided(partition->log, high_watermark, high_watermark, note_open_transaction, &open);
     partition_log_undecided(partition->log, end, high_watermark, note_cut_transaction, &open);
     manifest_set_open(&upload->next, (const void *)open.data, (uint32_t)(open.size / sizeof(struct open_transaction)));
-    upload->cut_end = cut_transactions(&upload->next) > 0 ? end : 0;
+    upload->cut_end = copy_figures(&upload->next).undecided > 0 ? end : 0;
     buffer_deinit(&open);
 }
 

@@ -208,7 +208,7 @@ static void trim_with_copy(struct rig *rig, int64_t before)
     assert_true(last_trim(rig)->copied_ms > 0);
 }
 
-static void only_periodic_copies_read_the_retained_manifests(void **state)
+static void the_copy_before_a_trim_is_listed_with_the_retained_ones(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
@@ -217,15 +217,9 @@ static void only_periodic_copies_read_the_retained_manifests(void **state)
     configure(rig, CONFIG_TOPIC, "orders", RETENTION, "86400000");
     grow(rig, 100, 1);
     await_periodic_copy(rig, "orders"); /* the list may have been behind */
-    uint64_t gets = sim_store_gets(site->store);
-
-    await_periodic_copy(rig, "orders");
-    assert_in_range(sim_store_gets(site->store) - gets, 100, 180); /* each of them once */
     const struct copy_list before = listed(rig, "orders");
 
-    gets = sim_store_gets(site->store);
     trim_with_copy(rig, 1);
-    assert_in_range(sim_store_gets(site->store) - gets, 1, 40);
     sim_run_for(site->world, 200 * NS_PER_MS);
     const struct copy_list after = listed(rig, "orders");
 
@@ -311,7 +305,7 @@ int main(void)
         TEST(an_old_client_deletes_a_tiered_topic_with_a_lag),
         TEST(a_store_that_is_down_or_full_only_delays_deletions),
         TEST(routine_trims_cause_few_copies),
-        TEST(only_periodic_copies_read_the_retained_manifests),
+        TEST(the_copy_before_a_trim_is_listed_with_the_retained_ones),
         TEST(trims_do_not_displace_the_last_periodic_copy),
         TEST(the_copies_of_frequent_manual_trims_are_pruned),
         TEST(an_emptying_can_be_undone_while_its_backup_is_retained),
