@@ -1,11 +1,14 @@
 /* See copy_lookup.h. */
 #include "controller/store/copy_lookup.h"
 
+#include "common/base/assert.h"
 #include "common/base/integers.h"
+#include "common/base/memory.h"
 #include "common/tier/copies.h"
 #include "common/tier/stored.h"
 #include "common/trace/trace.h"
 
+/* The partitions whose choices are committed together. */
 #define LOOKUPS_AT_ONCE THRESHOLD("store.lookups_at_once", (size_t)64, 1, 2)
 #define FENCE_CONTENTS STRING("This topic was undeleted under another id.\n")
 
@@ -14,9 +17,12 @@ struct found_copy {
     struct whole_copy copy;
 };
 
-struct lookup_position {
-    size_t topic;
-    int32_t partition;
+/* The lookup of one partition. Its worker only reads the fields of `lookup` that the caller has set. */
+struct lookup_task {
+    struct list link;
+    struct copy_lookup *lookup;
+    struct store_task task;
+    struct found_copy found;
 };
 
 /* Finds the next partition that waits, from *at on. */
@@ -84,24 +90,78 @@ static enum status lookup_partition(const struct copy_lookup *lookup, struct sto
     return status == STATUS_OK ? whole_copy_find(store, call, lookup->image, &location, filter, &found->copy) : status;
 }
 
-enum status copy_lookup_run(struct copy_lookup *lookup, struct store *store, struct store_call *call)
+static enum status lookup_work(struct store_task *task)
 {
-    struct lookup_position at = {0};
-    enum status failure = STATUS_OK;
-    struct found_copy found;
+    struct lookup_task *one = CONTAINER_OF(task, struct lookup_task, task);
 
-    while ((failure == STATUS_OK || store_status_is_damage(failure)) &&
-           lookup->found.size / sizeof(found) < LOOKUPS_AT_ONCE && lookup_next(lookup->image, &at, &found.partition)) {
-        const enum status status = lookup_partition(lookup, store, call, &found);
+    return lookup_partition(one->lookup, task->store, &task->call, &one->found);
+}
 
-        if (status == STATUS_OK) {
-            buffer_append(&lookup->found, &found, sizeof(found));
-        } else {
-            manifest_deinit(&found.copy.manifest);
-            failure = status;
+/* Damage concerns one partition. Any other failure would probably meet the remaining ones too. */
+static bool lookup_goes_on(const struct copy_lookup *lookup)
+{
+    return lookup->failure == STATUS_OK || store_status_is_damage(lookup->failure);
+}
+
+static void lookup_task_done(struct store_task *task, enum status status);
+
+static void lookup_start_tasks(struct copy_lookup *lookup)
+{
+    struct topic_partition partition;
+
+    while (lookup_goes_on(lookup) && lookup->running < lookup->workers &&
+           (lookup->found.size / sizeof(struct found_copy)) + lookup->running < LOOKUPS_AT_ONCE &&
+           lookup_next(lookup->image, &lookup->next, &partition)) {
+        struct lookup_task *one = memory_alloc(sizeof(*one));
+
+        *one = (struct lookup_task){.lookup = lookup,
+                                    .task = {.work = lookup_work, .done = lookup_task_done, .attempts_max = 1},
+                                    .found = {.partition = partition}};
+        list_append(&lookup->tasks, &one->link);
+        lookup->running++;
+        store_task_start(&one->task, lookup->env, lookup->store, ENV_LANE_STORE_WRITE);
+    }
+}
+
+static void lookup_task_done(struct store_task *task, enum status status)
+{
+    struct lookup_task *one = CONTAINER_OF(task, struct lookup_task, task);
+    struct copy_lookup *lookup = one->lookup;
+
+    if (status == STATUS_OK) {
+        buffer_append(&lookup->found, &one->found, sizeof(one->found));
+    } else {
+        manifest_deinit(&one->found.copy.manifest);
+    }
+    if (status != STATUS_OK && lookup_goes_on(lookup)) {
+        lookup->failure = status;
+        memcpy(lookup->problem, task->call.problem, sizeof(lookup->problem));
+    }
+    list_remove(&one->link);
+    memory_free(one);
+    lookup->running--;
+    lookup_start_tasks(lookup);
+    if (lookup->running == 0) {
+        lookup->done(lookup, lookup->failure);
+    }
+}
+
+void copy_lookup_start(struct copy_lookup *lookup)
+{
+    list_init(&lookup->tasks);
+    lookup->failure = STATUS_OK;
+    lookup_start_tasks(lookup);
+    ASSERT(lookup->running > 0);
+}
+
+void copy_lookup_cancel(struct copy_lookup *lookup)
+{
+    if (lookup->running > 0) {
+        lookup->failure = STATUS_CLOSED;
+        LIST_EACH(link, &lookup->tasks) {
+            store_task_cancel(&LIST_ENTRY(link, struct lookup_task, link)->task);
         }
     }
-    return failure;
 }
 
 /* A manifest that has vanished leaves no trace in the store, but the leader has listed it. */

@@ -371,21 +371,17 @@ static void backup_start(struct store_keeper *keeper)
 
 /* --- the copies of undeleted topics --- */
 
-static enum status lookup_work(struct store_task *task)
-{
-    return copy_lookup_run(&CONTAINER_OF(task, struct store_keeper, task)->lookup, task->store, &task->call);
-}
-
 static void lookup_decide(struct store_keeper *keeper, const struct decision *decision)
 {
     copy_lookup_decide(&keeper->lookup, decision);
 }
 
-static void lookup_done(struct store_task *task, enum status status)
+static void lookup_done(struct copy_lookup *ended, enum status status)
 {
-    struct store_keeper *keeper = CONTAINER_OF(task, struct store_keeper, task);
+    struct store_keeper *keeper = CONTAINER_OF(ended, struct store_keeper, lookup);
     struct copy_lookup lookup = keeper->lookup; /* the end of a job may complete a stop */
 
+    memcpy(keeper->task.call.problem, lookup.problem, STORE_PROBLEM_MAX);
     if (keeper_note(keeper, keeper->lookup_error, status)) {
         trace_error("copy_lookup_failed", T_TEXT("why", keeper->lookup_error));
     }
@@ -396,6 +392,21 @@ static void lookup_done(struct store_task *task, enum status status)
     }
     keeper_decide(keeper, lookup_decide);
     copy_lookup_deinit(&lookup);
+}
+
+static void lookup_start(struct store_keeper *keeper)
+{
+    struct machine *machine = keeper->machine;
+
+    keeper->lookup = (struct copy_lookup){
+        .env = machine->env,
+        .store = keeper->store,
+        .image = image_ref(machine->image),
+        .cluster_id = keeper->cluster_id,
+        .fences = store_owner_is_confirmed(keeper->owner),
+        .workers = (uint32_t)config_int32(machine->options.config, "remote.log.manager.copier.thread.pool.size"),
+        .done = lookup_done};
+    copy_lookup_start(&keeper->lookup);
 }
 
 /* Until an owner is confirmed it may be a clone, which must not fence the original's leaders. */
@@ -464,10 +475,7 @@ static void keeper_tick(void *context)
                tier_backup_state_of(machine->image).stored_offset < image_offset(keeper->saved)) {
         keeper_decide(keeper, backup_record);
     } else if (verified && lookup_is_due(keeper)) {
-        keeper->lookup = (struct copy_lookup){.image = image_ref(machine->image),
-                                              .cluster_id = keeper->cluster_id,
-                                              .fences = store_owner_is_confirmed(keeper->owner)};
-        keeper_start(keeper, lookup_work, lookup_done);
+        lookup_start(keeper);
     } else if (watches && now_ns >= keeper->watch_due_ns) {
         keeper->watched = image_ref(machine->image);
         keeper_start(keeper, watch_work, watch_done);
@@ -515,7 +523,8 @@ void store_keeper_stop(struct store_keeper *keeper, void (*done)(void *context),
     keeper->stopped_context = context;
     env_timer_stop(keeper->machine->env, &keeper->timer);
     store_task_cancel(&keeper->task);
-    keeper->stopping = keeper->task.running || keeper->writing ? 2 : 1;
+    copy_lookup_cancel(&keeper->lookup);
+    keeper->stopping = keeper->task.running || keeper->lookup.running > 0 || keeper->writing ? 2 : 1;
     store_owner_stop(keeper->owner, keeper_part_stopped, keeper);
 }
 
