@@ -15,6 +15,7 @@
 #include "common/tier/earlier_copies.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/backup/copy_history.h"
+#include "storage-node/backup/worker_share.h"
 #include "storage-node/replica/partition_read.h"
 
 /* One copy of a partition that the shard leads. Zero it first; it can be used again once it has ended. */
@@ -82,32 +83,26 @@ bool copy_awaits_recopy(const struct partition *partition);
 /* The shard must have a verified store. */
 void copy_upload_start(struct copy_upload *upload);
 
-/* The first job of a schedule makes its periodic copies. The others make those that a deletion waits for. */
-#define COPY_JOBS 4
-
-struct copy_job {
-    struct copy_schedule *schedule;
-    struct copy_target *target; /* while `upload` runs */
-    struct copy_upload upload;
-};
-
-/* Copies the partitions of one kind of topic periodically, one at a time. There is one for the internal topics and one
- * for the others, so that a large topic does not delay the group offsets. */
+/* Copies the partitions of one kind of topic. A pass queues them all every few seconds, and each one that is due when
+ * its turn comes gets a job, as far as worker_share.h allows. There is one schedule for the internal topics and one for
+ * the others, so that large topics do not delay the group offsets. */
 struct copy_schedule {
     struct backups *backups;
     bool internal;
     uint64_t interval_ns;
     struct map targets; /* of struct copy_target */
     struct env_timer timer; /* begins the next pass */
-    struct env_step step;   /* a pass visits every partition of the node's topics in `image` */
+    struct env_step step;   /* a pass queues every partition of the node's topics in `image` */
     struct image *image;    /* NULL between passes */
     size_t topic_at;
     int32_t partition_at;
     uint64_t pass;
     int64_t request; /* the offset of the last request for a backup that `image` has or had */
     uint64_t gained_ns; /* when a leader's first copy of a partition last advanced; 0: never */
-    struct copy_job jobs[COPY_JOBS];
-    struct list urgent; /* of the targets that wait for one of the further jobs */
+    struct list queue;  /* of the targets that wait for their turn */
+    struct list urgent; /* of those that a removal of records waits for, which go first */
+    struct list jobs;   /* of struct copy_job, in copy_schedule.c */
+    struct env_step dispatch; /* serves the two queues */
     _Atomic uint32_t failing; /* targets */
     _Atomic uint32_t stored;  /* this and the next are for backups_stored */
     _Atomic uint64_t stored_ns;
@@ -132,7 +127,6 @@ struct backup_progress copy_schedule_progress(const struct copy_schedule *schedu
 struct copy_downloads {
     struct map all;      /* of struct copy_download */
     struct list waiting; /* those that have not begun, or have failed */
-    size_t active;       /* the others */
     struct buffer restarted; /* of struct restarted_log, in copy_download.c */
     struct env_timer timer;
     _Atomic uint64_t bytes;   /* this and the next are for backups_downloads */
@@ -151,6 +145,7 @@ struct backups {
     struct buffer deferred; /* of struct topic_partition: reports that wait for the next image */
     struct copy_schedule schedules[2];
     struct copy_downloads downloads;
+    struct worker_share share;
     struct env_timer request_timer; /* runs while the shard owes an answer to a topic's request for a backup */
     uint64_t failures;
     uint64_t damaged; /* as in struct backups_status */

@@ -6,6 +6,7 @@
  *
  * If the copy of a restored topic is damaged, the controller chooses an older one. A log may then hold a part of the
  * rejected copy, so each process empties it once. */
+#include "common/base/crc32c.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
@@ -22,8 +23,6 @@
 
 #include <stdio.h>
 
-/* Each holds one chunk in memory. */
-#define DOWNLOADS_ACTIVE_MAX THRESHOLD("backup.downloads", (size_t)4, 1, 2)
 /* While the log is being written, synced or opened. */
 #define DOWNLOAD_POLL_NS (5 * NS_PER_MS)
 #define DOWNLOAD_RETRY_NS NS_PER_SECOND
@@ -58,6 +57,7 @@ struct copy_download {
     struct object_footer footer; /* of the object with this index, if it has chunks */
     uint32_t footer_index;
     const char *spared;   /* the log directory whose free space is checked; NULL: none */
+    uint64_t reserved;    /* its part of `reserved_bytes` in struct worker_share */
     int64_t object;       /* whole_copy_object_digest of the object that was read last */
     int64_t offset;       /* the log's end */
     struct buffer result; /* batches from there on */
@@ -65,12 +65,38 @@ struct copy_download {
 
 /* --- on a worker --- */
 
+/* Fetches the batches of an object together with its footer. Each backup of a slow partition adds a small object. */
+static enum status download_small_object(struct copy_download *download, const struct object_entry *entry,
+                                         struct buffer *batches)
+{
+    struct store_task *task = &download->task;
+    struct object_footer footer;
+    enum status status =
+        store_get(task->store, &task->call, entry->name.text, 0, entry->bytes + entry->index_size, batches);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    batches->size = entry->bytes;
+    status = object_footer_decode(bytes_of(batches->data + entry->bytes, entry->index_size), entry, &footer);
+    if (status == STATUS_OK &&
+        (object_footer_find(&footer, download->offset) == footer.chunk_count ||
+         crc32c_extend(0, batches->data, batches->size) != footer.chunks[footer.chunk_count - 1].crc_after)) {
+        status = STATUS_CORRUPT;
+    }
+    object_footer_deinit(&footer);
+    return envelope_explain(&task->call, entry->name.text, status);
+}
+
 static enum status download_chunk(struct copy_download *download, uint32_t index, struct buffer *chunk)
 {
     struct store_task *task = &download->task;
     const struct object_entry *entry = &download->manifest.objects.entries[index];
 
     download->object = whole_copy_object_digest(entry->name.text);
+    if (entry->bytes <= OBJECT_CHUNK_BYTES) {
+        return download_small_object(download, entry, chunk);
+    }
     if (download->footer.chunk_count == 0 || download->footer_index != index) {
         object_footer_deinit(&download->footer);
         download->footer_index = index;
@@ -87,14 +113,26 @@ static enum status download_chunk(struct copy_download *download, uint32_t index
                : envelope_explain(&task->call, entry->name.text, STATUS_CORRUPT);
 }
 
+static void download_reserve(struct copy_download *download, uint64_t bytes)
+{
+    download->backups->share.reserved_bytes += bytes - download->reserved;
+    download->reserved = bytes;
+}
+
+/* The chunks that other downloads are about to write count as written. Their reservations are read before the free
+ * space, so a chunk that is written meanwhile counts twice rather than not at all. */
 static bool download_lacks_space(const struct copy_download *download)
 {
+    const struct shard *shard = download->backups->shard;
+    const uint64_t others = worker_share_reserved_bytes(shard) - download->reserved;
     struct disk_space space;
 
-    return download->spared != NULL &&
-           disk_space(download->backups->shard->env->disk, download->spared, &space) == STATUS_OK &&
-           space.usable < space.total / 100 * SPARED_PERCENT &&
-           space.usable / 100 < manifest_bytes(&download->manifest);
+    if (download->spared == NULL || disk_space(shard->env->disk, download->spared, &space) != STATUS_OK) {
+        return false;
+    }
+    const uint64_t usable = space.usable > others ? space.usable - others : 0;
+
+    return usable < space.total / 100 * SPARED_PERCENT && usable / 100 < manifest_bytes(&download->manifest);
 }
 
 static enum status download_work(struct store_task *task)
@@ -113,6 +151,9 @@ static enum status download_work(struct store_task *task)
     if (status != STATUS_OK || index == download->manifest.objects.count) {
         return status;
     }
+    const uint64_t object_bytes = download->manifest.objects.entries[index].bytes;
+
+    download_reserve(download, object_bytes < OBJECT_CHUNK_BYTES ? object_bytes : OBJECT_CHUNK_BYTES);
     if (download_lacks_space(download)) {
         return store_fail(&task->call, STATUS_NO_SPACE,
                           "less than %d %% of the disk of %s is free: free some space, or delete the restored topic",
@@ -175,6 +216,7 @@ static bool download_is_needed(const struct backups *backups, const struct parti
 
 static void download_drop_memory(struct copy_download *download)
 {
+    download_reserve(download, 0);
     manifest_deinit(&download->manifest);
     download->loaded = false;
     object_footer_deinit(&download->footer);
@@ -200,15 +242,16 @@ static void download_free(struct copy_download *download)
     memory_free(download);
 }
 
+/* An active download holds one chunk in memory. */
 static void downloads_activate(void *context)
 {
     struct backups *backups = context;
     struct copy_downloads *downloads = &backups->downloads;
 
-    while (downloads->active < DOWNLOADS_ACTIVE_MAX && !list_empty(&downloads->waiting)) {
+    while (!list_empty(&downloads->waiting) && worker_share_has_room(backups->shard, STORE_JOB_DOWNLOAD)) {
         struct copy_download *download = LIST_ENTRY(list_take_first(&downloads->waiting), struct copy_download, link);
 
-        downloads->active++;
+        backups->share.jobs[STORE_JOB_DOWNLOAD]++;
         list_init(&download->link);
         env_timer_start(backups->shard->env, &download->timer, 0);
     }
@@ -219,9 +262,9 @@ static void download_postpone(struct copy_download *download)
 {
     struct copy_downloads *downloads = &download->backups->downloads;
 
-    ASSERT(downloads->active > 0 && list_empty(&download->link));
+    ASSERT(download->backups->share.jobs[STORE_JOB_DOWNLOAD] > 0 && list_empty(&download->link));
     download_drop_memory(download);
-    downloads->active--;
+    download->backups->share.jobs[STORE_JOB_DOWNLOAD]--;
     list_append(&downloads->waiting, &download->link);
     if (!env_timer_active(&downloads->timer)) {
         env_timer_start(download->backups->shard->env, &downloads->timer, DOWNLOAD_RETRY_NS);
@@ -269,6 +312,9 @@ static void download_append(struct copy_download *download, struct partition *pa
         download->backups->downloads.bytes += size;
         download_set_failing(download, false);
         env_timer_start(download->backups->shard->env, &download->timer, 0);
+        if (!env_timer_active(&download->backups->downloads.timer)) { /* which runs while failed ones pause */
+            downloads_activate(download->backups); /* other shards may have freed workers */
+        }
     }
 }
 
@@ -369,8 +415,8 @@ static void download_finish(struct copy_download *download, const struct partiti
 {
     struct backups *backups = download->backups;
 
-    ASSERT(backups->downloads.active > 0);
-    backups->downloads.active--;
+    ASSERT(backups->share.jobs[STORE_JOB_DOWNLOAD] > 0);
+    backups->share.jobs[STORE_JOB_DOWNLOAD]--;
     download_free(download);
     downloads_activate(backups);
     if (partition != NULL) {

@@ -16,6 +16,15 @@
 /* An unchanged log is copied again after so many intervals, which replaces objects that the store has lost. */
 #define COPY_SKIPS_MAX 5
 
+/* One upload, from its start to its end. */
+struct copy_job {
+    struct list link;
+    struct copy_schedule *schedule;
+    struct copy_target *target;
+    enum store_job_kind kind;
+    struct copy_upload upload;
+};
+
 static bool target_has_key(const void *value, const void *key)
 {
     const struct topic_partition *a = &((const struct copy_target *)value)->key;
@@ -46,6 +55,7 @@ static void target_release(struct copy_schedule *schedule, struct copy_target *t
 {
     ASSERT(!target->running);
     target_set_failing(schedule, target, false);
+    list_remove(&target->queue_link);
     list_remove(&target->urgent_link);
     buffer_deinit(&target->copies);
     copy_history_deinit(&target->history);
@@ -60,6 +70,7 @@ struct copy_target *copy_target_of(struct copy_schedule *schedule, const struct 
     if (target == NULL) {
         target = memory_alloc(sizeof(*target));
         *target = (struct copy_target){.key = key, .leader_epoch = -1};
+        list_init(&target->queue_link);
         list_init(&target->urgent_link);
         map_insert(&schedule->targets, topic_partition_hash(key.topic_id, key.index), target);
     }
@@ -75,6 +86,7 @@ struct copy_target *copy_target_of(struct copy_schedule *schedule, const struct 
                                        .loss_accepted = accepted,
                                        .erase = erase,
                                        .whole_ns = env_now_ns(schedule->backups->shard->env)};
+        list_init(&target->queue_link);
         list_init(&target->urgent_link);
     }
     target->pass = schedule->pass;
@@ -181,7 +193,7 @@ static void schedule_forget_copy(struct copy_upload *upload)
     target->whole = (struct copy_extent){0};
 }
 
-/* A leader's first copy covers the whole log, which may take many intervals, and the other partitions wait for it.
+/* A leader's first copy covers the whole log, which may take many intervals, and other partitions may wait for it.
  * Records that have arrived meanwhile do not count, or a copy that is slower than the producers would never be late. */
 static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
 {
@@ -200,11 +212,25 @@ static uint64_t schedule_pause_ns(const struct copy_schedule *schedule)
     return schedule->interval_ns / 4 < PASS_PAUSE_MAX_NS ? schedule->interval_ns / 4 : PASS_PAUSE_MAX_NS;
 }
 
-static void schedule_dispatch(struct copy_schedule *schedule);
+static void schedule_dispatch_later(struct copy_schedule *schedule)
+{
+    if (!schedule->backups->stopping) {
+        env_step_later(schedule->backups->shard->env, &schedule->dispatch);
+    }
+}
+
+/* A target keeps its place if it is queued already. Other shards may have freed workers since. */
+static void schedule_enqueue(struct copy_schedule *schedule, struct list *queue, struct list *link)
+{
+    if (list_empty(link)) {
+        list_append(queue, link);
+    }
+    schedule_dispatch_later(schedule);
+}
 
 static void schedule_copied(struct copy_upload *upload, enum status status)
 {
-    const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
+    struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
     struct copy_schedule *schedule = job->schedule;
     struct copy_target *target = job->target;
     struct env *env = upload->shard->env;
@@ -228,11 +254,14 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
                                           schedule->interval_ns < RETRY_MAX_NS ? schedule->interval_ns : RETRY_MAX_NS);
         target->due_ns = env_now_ns(env) + target->backoff_ns;
     }
-    if (job != &schedule->jobs[0]) {
-        schedule_dispatch(schedule);
-    } else if (!schedule->backups->stopping) {
-        env_step_later(env, &schedule->step);
+    /* A request for a backup that has arrived during this one does not wait for the next pass. */
+    if (target->request < schedule->request) {
+        schedule_enqueue(schedule, &schedule->queue, &target->queue_link);
     }
+    schedule_dispatch_later(schedule);
+    schedule->backups->share.jobs[job->kind]--;
+    list_remove(&job->link);
+    memory_free(job);
 }
 
 /* Lost records stay in the store for as long as deleted ones. */
@@ -246,21 +275,24 @@ static bool target_accepts_loss(const struct copy_target *target, const struct s
 
 /* A copy that a removal waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
  * unless the leader has yet to list its copies, or removals keep postponing that copy. */
-static void job_start(struct copy_job *job, struct copy_target *target, const char *topic, bool urgent,
-                      bool checks_only)
+static void job_start(struct copy_schedule *schedule, enum store_job_kind kind, struct copy_target *target,
+                      const char *topic, bool urgent, bool checks_only)
 {
-    struct shard *shard = job->schedule->backups->shard;
-    const uint64_t interval_ns = job->schedule->interval_ns;
+    struct copy_job *job = memory_alloc(sizeof(*job));
+    struct shard *shard = schedule->backups->shard;
+    const uint64_t interval_ns = schedule->interval_ns;
     const struct tier_copy *known = (const void *)target->copies.data;
     const struct topic_config_sources sources = {.image = shard->image,
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
                                                  .topic = string_of(topic)};
 
-    ASSERT(!job->upload.running && !target->running); /* two copies would prune each other's objects */
+    ASSERT(!target->running); /* two copies would prune each other's objects */
     target->running = true;
     list_remove(&target->urgent_link);
-    job->target = target;
+    *job = (struct copy_job){.schedule = schedule, .target = target, .kind = kind};
+    list_append(&schedule->jobs, &job->link);
+    schedule->backups->share.jobs[kind]++;
     job->upload = (struct copy_upload){
         .shard = shard,
         .partition = target->key,
@@ -268,7 +300,7 @@ static void job_start(struct copy_job *job, struct copy_target *target, const ch
         .history = &target->history,
         .erase = target->erase,
         .accepts_loss = target_accepts_loss(target, shard, &sources),
-        .retention_ms = job->schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
+        .retention_ms = schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
         .removal_end = target->removal_end,
         .stored_ms = target->stored ? known[0].written_ms : 0,
         .checks_only = checks_only,
@@ -292,16 +324,16 @@ static struct copy_extent target_extent(const struct copy_target *target, const 
                                 .policy = target->policy};
 }
 
-/* Returns whether it has started a copy. */
-static bool schedule_visit(struct copy_job *job, const struct partition *partition, bool erase)
+/* Starts a job if the partition is due, and has changed. */
+static void schedule_visit(struct copy_schedule *schedule, enum store_job_kind kind, const struct partition *partition,
+                           bool erase)
 {
-    struct copy_schedule *schedule = job->schedule;
     struct shard *shard = schedule->backups->shard;
     struct copy_target *target = copy_target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
     const int64_t deletion = tier_backup_request_of(shard->image, target->key.topic_id).offset;
     const int64_t request = int64_max(schedule->request, deletion);
-    const bool periodic = job == &schedule->jobs[0];
+    const bool periodic = kind != STORE_JOB_URGENT;
     const bool decided = copy_target_is_decided(target, partition);
     const int64_t damaged_object = tier_damaged_object(shard->image, target->key);
     const bool damaged = !erase && damaged_object != target->damaged_object;
@@ -309,7 +341,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
 
     ASSERT(partition->role.leader);
     if (target->running) {
-        return false;
+        return;
     }
     target->awaits_recopy = copy_awaits_recopy(partition);
     if (!erase && !schedule->internal) {
@@ -328,7 +360,7 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
         (!erase && (!tier_may_upload(shard) || target->awaits_recopy)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
         target_report(schedule, target);
-        return false;
+        return;
     }
     if (deletion > target->request) {
         target->removal_end = partition->high_watermark;
@@ -348,57 +380,100 @@ static bool schedule_visit(struct copy_job *job, const struct partition *partiti
     target->skips += up_to_date ? 1 : 0;
     if (up_to_date && !requested) {
         target_note_whole(schedule, target, now_ns);
-        return false;
+        return;
     }
     target->begun_ns = now_ns;
     target->damaged_object = damaged_object;
-    job_start(job, target, partition->topic->name, urgent, up_to_date);
-    return true;
+    if (damaged) {
+        copy_history_deinit(&target->history); /* the restore may have found a manifest damaged */
+    }
+    job_start(schedule, kind, target, partition->topic->name, urgent, up_to_date);
 }
 
-/* Gives the urgent targets to the jobs that are free. Whoever waits for one that cannot begin queues it again. */
-static void schedule_dispatch(struct copy_schedule *schedule)
+/* Judged by the shard's image, which says in one step that a topic is no longer copied and that its copies are kept.
+ * The partition's own settings may be ahead of it. */
+static bool schedule_erases(const struct copy_schedule *schedule, const struct partition *partition)
 {
+    return !schedule->internal &&
+           !tier_backup_is_enabled(schedule->backups->shard->image, string_of(partition->topic->name));
+}
+
+/* Takes the next target for which there is room, and sets the kind of its job. NULL: there is none. */
+static struct copy_target *schedule_take(struct copy_schedule *schedule, enum store_job_kind *kind)
+{
+    const struct shard *shard = schedule->backups->shard;
+
+    *kind = STORE_JOB_URGENT;
+    if (!list_empty(&schedule->urgent) && worker_share_has_room(shard, *kind)) {
+        return LIST_ENTRY(list_take_first(&schedule->urgent), struct copy_target, urgent_link);
+    }
+    *kind = schedule->internal ? STORE_JOB_INTERNAL : STORE_JOB_PERIODIC;
+    if (!list_empty(&schedule->queue) && worker_share_has_room(shard, *kind)) {
+        return LIST_ENTRY(list_take_first(&schedule->queue), struct copy_target, queue_link);
+    }
+    return NULL;
+}
+
+static void schedule_publish_totals(struct copy_schedule *schedule)
+{
+    const struct copy_target *target;
+    uint64_t oldest_ns = UINT64_MAX;
+    uint32_t stored = 0;
+    size_t at = 0;
+
+    while ((target = map_next(&schedule->targets, &at)) != NULL) {
+        stored += target->stored;
+        oldest_ns = target->stored && target->whole_ns < oldest_ns ? target->whole_ns : oldest_ns;
+    }
+    schedule->stored_ns = oldest_ns;
+    schedule->stored = stored;
+}
+
+/* A target that cannot begin is queued again by the next pass, or by whoever waits for it. */
+static void schedule_dispatch(struct env_step *step)
+{
+    struct copy_schedule *schedule = CONTAINER_OF(step, struct copy_schedule, dispatch);
     struct shard *shard = schedule->backups->shard;
+    const struct copy_target *target;
+    enum store_job_kind kind;
 
-    for (size_t i = 1; i < COPY_JOBS && !schedule->backups->stopping; i++) {
-        while (!schedule->jobs[i].upload.running && !list_empty(&schedule->urgent)) {
-            struct copy_target *target = LIST_ENTRY(schedule->urgent.next, struct copy_target, urgent_link);
-            const struct partition *partition =
-                replica_set_find(&shard->replicas, target->key.topic_id, target->key.index);
+    while ((target = schedule_take(schedule, &kind)) != NULL) {
+        const struct partition *partition = replica_set_find(&shard->replicas, target->key.topic_id, target->key.index);
 
-            list_remove(&target->urgent_link);
-            if (partition != NULL && partition->role.leader &&
-                tier_backup_is_enabled(shard->image, string_of(partition->topic->name))) {
-                (void)schedule_visit(&schedule->jobs[i], partition, false);
+        if (partition != NULL && partition->role.leader) {
+            const bool erase = schedule_erases(schedule, partition);
+
+            if (!erase || kind != STORE_JOB_URGENT) {
+                schedule_visit(schedule, kind, partition, erase);
             }
         }
+        if (env_step_spend(shard->env, step, 1)) {
+            return;
+        }
+    }
+    if (copy_schedule_is_idle(schedule)) {
+        schedule_publish_totals(schedule);
     }
 }
 
 void copy_target_queue(struct copy_schedule *schedule, struct copy_target *target)
 {
-    if (!target->running && list_empty(&target->urgent_link)) {
-        list_append(&schedule->urgent, &target->urgent_link);
-        schedule_dispatch(schedule);
+    if (!target->running) {
+        schedule_enqueue(schedule, &schedule->urgent, &target->urgent_link);
     }
 }
 
-/* Forgets the targets that the pass has not seen, and publishes the totals of the others. */
+/* Forgets the targets that the pass has not seen. */
 static void schedule_end_pass(struct copy_schedule *schedule)
 {
     struct copy_target *target;
     struct map kept;
-    uint64_t oldest_ns = UINT64_MAX;
-    uint32_t stored = 0;
     size_t at = 0;
 
     map_init(&kept);
     while ((target = map_next(&schedule->targets, &at)) != NULL) {
         if (target->pass == schedule->pass || target->running) {
             map_insert(&kept, topic_partition_hash(target->key.topic_id, target->key.index), target);
-            stored += target->stored;
-            oldest_ns = target->stored && target->whole_ns < oldest_ns ? target->whole_ns : oldest_ns;
         } else {
             target_release(schedule, target);
             memory_free(target);
@@ -406,8 +481,7 @@ static void schedule_end_pass(struct copy_schedule *schedule)
     }
     map_deinit(&schedule->targets);
     schedule->targets = kept;
-    schedule->stored_ns = oldest_ns;
-    schedule->stored = stored;
+    schedule_publish_totals(schedule);
     image_unref(schedule->image);
     schedule->image = NULL;
 }
@@ -417,13 +491,6 @@ static bool schedule_has_topic(const struct copy_schedule *schedule, const struc
     return whole_copy_is_automatic(topic_image_name(topic))
                ? schedule->internal
                : !schedule->internal && tier_was_used(schedule->image, topic_image_id(topic));
-}
-
-/* Judged by the shard's image, which says in one step that a topic is no longer copied and that its copies are kept.
- * The partition's own settings may be ahead of it. */
-static bool schedule_erases(const struct copy_schedule *schedule, const struct topic_image *topic)
-{
-    return !schedule->internal && !tier_backup_is_enabled(schedule->backups->shard->image, topic_image_name(topic));
 }
 
 static void schedule_continue(struct env_step *step)
@@ -442,9 +509,10 @@ static void schedule_continue(struct env_step *step)
             const struct partition *partition =
                 replica_set_find(&shard->replicas, topic_image_id(topic), schedule->partition_at++);
 
-            if (partition != NULL && partition->role.leader &&
-                schedule_visit(&schedule->jobs[0], partition, schedule_erases(schedule, topic))) {
-                return;
+            if (partition != NULL && partition->role.leader) {
+                struct copy_target *target = copy_target_of(schedule, partition, schedule_erases(schedule, partition));
+
+                schedule_enqueue(schedule, &schedule->queue, &target->queue_link);
             }
         }
         if (env_step_spend(shard->env, step, 1)) {
@@ -475,13 +543,14 @@ void copy_schedule_init(struct copy_schedule *schedule, struct backups *backups,
     schedule->internal = internal;
     schedule->interval_ns = (uint64_t)config_int32(backups->shard->service->config, key) * NS_PER_MS;
     map_init(&schedule->targets);
+    list_init(&schedule->queue);
     list_init(&schedule->urgent);
-    for (size_t i = 0; i < COPY_JOBS; i++) {
-        schedule->jobs[i].schedule = schedule;
-    }
+    list_init(&schedule->jobs);
     env_timer_init(&schedule->timer, schedule_begin_pass, schedule);
     schedule->step.run = schedule_continue;
     list_init(&schedule->step.link);
+    schedule->dispatch.run = schedule_dispatch;
+    list_init(&schedule->dispatch.link);
 }
 
 void copy_schedule_begin(struct copy_schedule *schedule)
@@ -502,19 +571,15 @@ void copy_schedule_stop(struct copy_schedule *schedule)
 {
     env_timer_stop(schedule->backups->shard->env, &schedule->timer);
     env_step_cancel(&schedule->step);
-    for (size_t i = 0; i < COPY_JOBS; i++) {
-        store_task_cancel(&schedule->jobs[i].upload.task);
+    env_step_cancel(&schedule->dispatch);
+    LIST_EACH(link, &schedule->jobs) {
+        store_task_cancel(&LIST_ENTRY(link, struct copy_job, link)->upload.task);
     }
 }
 
 bool copy_schedule_is_idle(const struct copy_schedule *schedule)
 {
-    for (size_t i = 0; i < COPY_JOBS; i++) {
-        if (schedule->jobs[i].upload.running) {
-            return false;
-        }
-    }
-    return true;
+    return list_empty(&schedule->jobs);
 }
 
 void copy_schedule_deinit(struct copy_schedule *schedule)
@@ -550,8 +615,8 @@ struct backup_progress copy_schedule_progress(const struct copy_schedule *schedu
     const struct copy_target *target = target_find(schedule, partition);
     bool working = false;
 
-    for (size_t i = 0; i < COPY_JOBS; i++) {
-        working |= schedule->jobs[i].upload.running && !schedule->jobs[i].target->failing;
+    LIST_EACH(link, &schedule->jobs) {
+        working |= !LIST_ENTRY(link, struct copy_job, link)->target->failing;
     }
     return (struct backup_progress){
         .stored = target != NULL && target->stored && target->stored_request >= request,

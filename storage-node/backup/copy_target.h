@@ -24,6 +24,7 @@ struct copy_target {
     bool finished; /* its last copy, or the erasing, has succeeded */
     bool stored;   /* any of its copies has, and the newest is not known to be lost */
     bool running;  /* a job has it */
+    struct list queue_link;
     struct list urgent_link;
     bool failing;
     bool cleanup_failing;

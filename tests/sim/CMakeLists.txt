@@ -52,6 +52,8 @@ millrace_test(test_sim_store_undo SOURCES tests/store/test_sim_store_undo.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_removals SOURCES tests/store/test_sim_store_removals.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
+millrace_test(test_sim_store_workers SOURCES tests/store/test_sim_store_workers.c
+    LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 millrace_test(test_sim_store_restore SOURCES tests/store/test_sim_store_restore.c
     LINK test_fixtures sim_cluster kafka_client sim LABEL sim)
 
