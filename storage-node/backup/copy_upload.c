@@ -158,7 +158,7 @@ static enum status upload_object_work(struct store_task *task)
     return status;
 }
 
-/* The listing may lack a part of the new copy. A trim would then name the previous copy as its undo. */
+/* No survey may have found the new copy. A trim would then name the previous copy as its undo. */
 static void upload_list_own_copy(struct copy_upload *upload)
 {
     const struct copy_list found = upload->kept;
@@ -182,7 +182,10 @@ static enum status upload_finish_work(struct store_task *task)
     enum status status = manifest_save(task->store, &task->call, upload->name.text, &upload->next);
     int64_t sequence = 0;
 
-    status = status == STATUS_OK ? upload_survey(upload, upload->prunes_after, &sequence) : status;
+    upload->kept = (struct copy_list){0};
+    if (status == STATUS_OK && upload->prunes_after) {
+        status = upload_survey(upload, true, &sequence);
+    }
     if (status == STATUS_OK) {
         upload_list_own_copy(upload);
     }

@@ -52,7 +52,6 @@ struct sim_store {
     struct store_handle handles[SIM_PROCESSES_MAX + 1];
     struct store_handle offline;
     uint32_t offline_calls;
-    uint64_t gets;
 };
 
 /* --- objects --- */
@@ -350,7 +349,6 @@ static enum status handle_get(struct store *base, struct store_call *call, const
     if (status != STATUS_OK) {
         return status;
     }
-    store->gets++;
     if (object != NULL && object->size > 0 &&
         handle_suffers(handle, store->faults.damage_per_million, "store: object damaged")) {
         struct prng *prng = sim_prng(store->world);
@@ -516,11 +514,6 @@ size_t sim_store_count(const struct sim_store *store, const char *prefix)
         at++;
     }
     return at - first;
-}
-
-uint64_t sim_store_gets(const struct sim_store *store)
-{
-    return store->gets;
 }
 
 void sim_store_protect(struct sim_store *store, const char *folder)

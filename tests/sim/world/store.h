@@ -67,8 +67,6 @@ bool sim_store_has_late_calls(const struct sim_store *store);
 struct bytes sim_store_object(const struct sim_store *store, const char *name);
 /* The number of objects whose names begin with `prefix`. */
 size_t sim_store_count(const struct sim_store *store, const char *prefix);
-/* The number of gets that have reached the store. */
-uint64_t sim_store_gets(const struct sim_store *store);
 
 /* From now on `removing` is called just before an object disappears, perhaps in the middle of a process' code. It may
  * read the store and fail the world. */

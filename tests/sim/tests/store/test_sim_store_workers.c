@@ -22,8 +22,8 @@ static void back_up_now(struct rig *rig)
     sim_run_for(rig->scene.world, SETTLE_NS);
 }
 
-/* Returns the requests of the leader of "orders" for a backup with one new record. */
-static uint64_t back_up_a_record(struct site *site)
+/* Writes a record to "orders", and returns the requests that its leader makes for the `action`. */
+static uint64_t requests_after_a_record(struct site *site, void (*action)(struct rig *rig))
 {
     struct rig *rig = &site->old;
     const struct store *store = sim_store_of(
@@ -33,11 +33,16 @@ static uint64_t back_up_a_record(struct site *site)
     produce(rig, 0, 1, 0);
     const struct store_counters before = store_read_counters(store);
 
-    back_up_now(rig);
+    action(rig);
     for (int i = 0; i < STORE_OPERATION_COUNT; i++) {
         requests += store_read_counters(store).calls[i] - before.calls[i];
     }
     return requests;
+}
+
+static uint64_t back_up_a_record(struct site *site)
+{
+    return requests_after_a_record(site, back_up_now);
 }
 
 static struct rig *orders_with_backups(struct site *site, int backups)
@@ -74,6 +79,15 @@ static void a_backup_makes_five_requests_however_many_are_retained(void **state)
     }
     assert_int_equal(back_up_a_record(site), 5);
     assert_true(listed(rig, "orders").count >= 24);
+}
+
+/* It prunes nothing, so it needs no second listing. */
+static void the_backup_before_a_removal_makes_four_requests(void **state)
+{
+    struct rig *rig = orders_with_backups(*state, 3);
+
+    assert_int_equal(requests_after_a_record(*state, empty_manually), 4);
+    assert_null(last_trim(rig)->backup_gap.data);
 }
 
 static void earlier_backups_that_have_lost_an_object_are_no_longer_listed(void **state)
@@ -260,6 +274,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_backup_makes_five_requests_however_many_are_retained),
+        TEST(the_backup_before_a_removal_makes_four_requests),
         TEST(earlier_backups_that_have_lost_an_object_are_no_longer_listed),
         TEST(an_earlier_backup_that_has_lost_its_manifest_is_no_longer_listed),
         TEST(a_download_fetches_a_small_object_in_one_request),
