@@ -1,4 +1,5 @@
 /* What the store keeps of topics: listing, undeleting and erasing deleted ones, and restoring earlier backups. */
+#include "common/runtime/runtime.h"
 #include "common/tier/earlier_copies.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
@@ -122,8 +123,11 @@ static void write_partitions_without_copy(struct request *request, const struct 
     }
 }
 
-/* Waits until the partitions' copies are chosen, and writes their faults as members of an open object. */
-static void write_copy_faults(struct request *request, struct uuid id)
+/*
+ * Waits until the partitions' copies are chosen, and writes their faults as members of an open object. If the wait
+ * ends first, the warning is `unknown`.
+ */
+static void write_copy_faults(struct request *request, struct uuid id, const char *unknown)
 {
     const struct topic_image *topic;
 
@@ -131,9 +135,7 @@ static void write_copy_faults(struct request *request, struct uuid id)
         topic = settled_topic(request->loop.image, id);
     } while (topic == NULL && request_retry(request));
     if (topic == NULL) {
-        json_member_text(request->json, "warning",
-                         "The topic exists again, but whether the store has its records is not known yet. A partition "
-                         "without a complete copy returns empty. Repeat the request for the result.");
+        json_member_text(request->json, "warning", unknown);
     } else if (!tier_is_enabled(request->loop.image, topic_image_name(topic))) {
         write_partitions_without_copy(request, topic);
     }
@@ -152,7 +154,9 @@ void undelete_topic(struct request *request)
     if (response != NULL) {
         json_begin_object(request->json);
         json_member_bool(request->json, "ok", true);
-        write_copy_faults(request, tier_change_result_of(response).topic_id);
+        write_copy_faults(request, tier_change_result_of(response).topic_id,
+                          "The topic exists again, but whether the store has its records is not known yet. A partition "
+                          "without a complete copy returns empty. Repeat the request for the result.");
         json_end_object(request->json);
     }
 }
@@ -168,6 +172,9 @@ void restore_topic(struct request *request)
     change.replication_factor =
         (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL);
     change.skip_space_check = body_flag(request, "force");
+    /* With an id, a change that is sent again after a lost answer finds the topic that it created. */
+    runtime_fill_random(&change.request_id, sizeof(change.request_id));
+    change.request_id |= 1;
     const void *response = send_tier_change(request, change, validate_only);
 
     if (response == NULL) {
@@ -182,7 +189,9 @@ void restore_topic(struct request *request)
     json_member_known(request->json, "bytes", listed ? result.preview->bytes : -1);
     json_member_known(request->json, "copied_ms", listed ? result.preview->before_ms - 1 : -1);
     if (!validate_only) {
-        write_copy_faults(request, result.topic_id);
+        write_copy_faults(request, result.topic_id,
+                          "The new topic exists, but whether the store has its records is not known yet. A partition "
+                          "without a complete backup stays empty. Check the topic's offsets when it is online.");
     }
     json_end_object(request->json);
 }

@@ -131,6 +131,8 @@ def an_undelete_names_empty_partitions(world):
         copy['before_ms'] >= before_ms for copy in world.api.get('/topics/copied')['backup']['copies']))
     world.api.must('POST', '/topics/copied/restore', {'name': 'copied-old', 'before_ms': before_ms})
     await_equal('the restored records', 'one\n', lambda: world.run('consume', 'copied-old', '--from=beginning', '-e'))
+    world.api.refuses(409, 'TOPIC_ALREADY_EXISTS', 'POST', '/topics/copied/restore',
+                      {'name': 'copied-old', 'before_ms': before_ms})
     world.run('topic', 'delete', 'copied-old', '--purge', '--yes')
     expect('the backup before the deletion', True, world.api.must('DELETE', '/topics/copied')['backed_up'])
     for path in manifests(1):
