@@ -60,7 +60,7 @@ static const struct example topic_undelete_examples[] = {
 };
 
 static const struct option topic_restore_options[] = {
-    {"before", 0, "TIME", "take the newest copies from before this time, such as 2026-12-24T18:30, 2h (ago) or now"},
+    {"before", 0, "TIME", "take the newest backups from before this time, such as 2026-12-24T18:30, 2h (ago) or now"},
     {"as", 0, "NAME", "the name of the new topic"},
     {"replicas", 'r', "N", "replication factor (default: the original's)"},
     {"force", 0, NULL, "restore it even if a log directory gets too full"},
@@ -622,8 +622,8 @@ const struct command command_table[] = {
      topic_delete_examples, topic_delete_command},
     {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
-    {"topic restore", "NAME", 1, 1, "Bring an earlier copy of a backed-up topic back as a new topic",
-     "The topic itself does not change. topic describe lists its copies, and how long they stay.\n"
+    {"topic restore", "NAME", 1, 1, "Bring an earlier backup of a topic back as a new topic",
+     "The topic itself does not change. topic describe lists its backups, and how long they stay.\n"
      "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",

@@ -18,7 +18,7 @@ static const char CONSEQUENCES[] =
     "  - Newer topics are unknown. The nodes keep their files, and millrace status lists them.\n"
     "  - Topics that were deleted since come back empty.\n"
     "  - Configs, users, ACLs, quotas and tokens are as they were then, including any that were revoked.\n"
-    "  - Reassignments end. Every node that has a copy of a partition becomes one of its replicas.\n"
+    "  - Reassignments end. Every node that has a log of a partition becomes one of its replicas.\n"
     "Start the nodes that were added since then first: they are not waited for, and a node that comes after the\n"
     "elections sets its partitions aside, with any records that only it has.\n"
     "No leader is elected until every registered node has been restarted; then the longest log of each partition\n"

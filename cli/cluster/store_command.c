@@ -307,7 +307,7 @@ int store_repair_command(struct cli *cli)
 {
     const bool forced = arguments_has(&cli->arguments, "accept-loss");
     const char *question =
-        "give up for good all tiered records that the store lacks, and lost records that only a whole copy has";
+        "give up for good all tiered records that the store lacks, and lost records that only a backup has";
     struct store_run run = {.cli = cli,
                             .node = cli_node(cli),
                             .operation = forced ? TIER_FORCE_REPAIR : TIER_REPAIR,

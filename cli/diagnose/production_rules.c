@@ -39,7 +39,7 @@ static const struct check {
     {"tls", OF_SERVERS, "all listeners use TLS"},
     {"certificate", OF_SERVERS, "no certificate expires within 30 days"},
     {"backup", OF_SERVERS | OF_TOPICS | OF_ACTIVE, "the store has recent backups of the metadata and group offsets"},
-    {"topic_backup", OF_SERVERS | OF_TOPICS, "every topic is tiered, or has a recent copy and those of a day"},
+    {"topic_backup", OF_SERVERS | OF_TOPICS, "every topic is tiered, or has a recent backup and those of a day"},
     {"metrics", OF_SERVERS, "all servers offer their metrics to other machines"},
     {"scrapes", OF_SERVERS, "the metrics of all servers were read in the last 5 minutes"},
 };
@@ -147,7 +147,7 @@ static const struct rule {
     [TOPIC_UNCOVERED] = {"topic_backup", "new records are not backed up",
                          "give the servers a store, and remove remote.backup.enable and log.remote.backup.enable; for "
                          "a tiered topic, unset remote.log.copy.disable and remote.copy.lag.ms"},
-    [TOPIC_COPIES] = {"topic_backup", "no recent copy is confirmed for some partitions with remote.backup.enable",
+    [TOPIC_COPIES] = {"topic_backup", "no recent backup is confirmed for some partitions with remote.backup.enable",
                       backup_advice},
     [BRIEF_BACKUPS] = {"topic_backup", "earlier backups stay for less than a day, so a mistake may be noticed too late",
                        "remove remote.backup.retention.ms from these topics, the cluster and the nodes' files, and "

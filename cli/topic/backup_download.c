@@ -122,9 +122,9 @@ bool backup_download_check(const struct backup_download *download, struct string
                  STRING_ARGS(topic));
         return false;
     }
-    complain_of_partitions(topic, state, "have no complete copy and are empty", report->without_copy,
+    complain_of_partitions(topic, state, "have no complete backup and are empty", report->without_copy,
                            report->without_copy_count);
-    complain_of_partitions(topic, state, "may lack records, because a newer copy is damaged or incomplete",
+    complain_of_partitions(topic, state, "may lack records, because a newer backup is damaged or incomplete",
                            report->with_older_copy, report->with_older_copy_count);
     if (report->undecided > 0) {
         name_transactions(topic, state, report, cut);

@@ -134,7 +134,7 @@ static void print_copy_times(const struct tier_report *copies)
     char newest[TIME_TEXT_MAX];
 
     if (copies->oldest_copy_ms > 0) {
-        cli_note("the copies were written %s %s%s%s", span ? "from" : "at",
+        cli_note("the backups were written %s %s%s%s", span ? "from" : "at",
                  copy_time_format(copies->oldest_copy_ms, oldest), span ? " to " : "",
                  span ? copy_time_format(copies->newest_copy_ms, newest) : "");
     }
@@ -172,14 +172,14 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
     }
     if (topic->records < 0) {
         if (dry) {
-            cli_note("%.*s can be undeleted; a dry run does not look for its copies", STRING_ARGS(result->name));
+            cli_note("%.*s can be undeleted; a dry run does not look for its backups", STRING_ARGS(result->name));
         } else if (copies != NULL && copies->without_copy_count < topic->partition_count) {
-            cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions undeleted from their newest whole copies%s%s",
+            cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions undeleted from their newest backups%s%s",
                      STRING_ARGS(result->name), topic->partition_count - copies->without_copy_count,
                      topic->partition_count, records >= 0 ? "; " : "",
                      records >= 0 ? backup_content_format(records, bytes, content) : "");
             print_copy_times(copies);
-            cli_note("records that are newer than the copies are missing, if there were any, and new records take "
+            cli_note("records that are newer than the backups are missing, if there were any, and new records take "
                      "their offsets");
         }
         return;

@@ -112,7 +112,7 @@ static void print_restored(int32_t partitions, const struct tier_change_result *
     char content[BACKUP_CONTENT_TEXT_MAX];
     char span[SPAN_TEXT_MAX];
 
-    cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions restored from copies of %s%s%s", STRING_ARGS(result->name),
+    cli_note("%.*s: %" PRId32 " of %" PRId32 " partitions restored from backups of %s%s%s", STRING_ARGS(result->name),
              restored->partitions, partitions, span_format(restored, span), restored->records >= 0 ? "; " : "",
              restored->records >= 0 ? backup_content_format(restored->records, restored->bytes, content) : "");
     if (!result->may_expire) {
@@ -132,7 +132,7 @@ static void explain_not_restored(struct string topic, const struct tier_change_r
     } else if (result->error_code == ERROR_INVALID_REPLICATION_FACTOR) {
         cli_hint("ask for fewer replicas with --replicas, or add nodes: millrace node ls");
     } else if (result->error_code == ERROR_POLICY_VIOLATION) {
-        cli_hint("the copies, if there are any, are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
+        cli_hint("the backups, if there are any, are listed by: millrace topic describe %.*s", STRING_ARGS(topic));
     }
 }
 
@@ -229,7 +229,7 @@ int topic_restore_command(struct cli *cli)
 
     if (before == NULL || new_name == NULL || new_name[0] == '\0') {
         cli_error("topic restore needs --before TIME and --as NAME");
-        cli_hint("the copies are listed by: millrace topic describe %s", cli->arguments.values[0]);
+        cli_hint("the backups are listed by: millrace topic describe %s", cli->arguments.values[0]);
         return EXIT_USAGE;
     }
     if (!moment_parse(before, 0, &change.before_ms)) {

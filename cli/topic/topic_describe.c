@@ -139,8 +139,8 @@ int topic_ls_command(struct cli *cli)
     qsort(sorted, (size_t)body->topics_count, sizeof(*sorted), compare_topics);
     (void)mirrors_peek(cli->session, &mirrors);
     cli_rows_begin(cli, "topics",
-                   mirrors.view.topic_count > 0 ? "NAME PARTITIONS> COPIES> HEALTH MIRROR-OF"
-                                                : "NAME PARTITIONS> COPIES> HEALTH",
+                   mirrors.view.topic_count > 0 ? "NAME PARTITIONS> REPLICAS> HEALTH MIRROR-OF"
+                                                : "NAME PARTITIONS> REPLICAS> HEALTH",
                    &table);
     for (int32_t i = 0; i < body->topics_count; i++) {
         struct partition_totals totals = {0};
@@ -332,7 +332,7 @@ static void print_copies(struct cli *cli, const struct tier_backup_status *backu
         cli_table_end(cli, &table);
     }
     if (backup->has_more) {
-        cli_note("older copies reach back to %s", copy_time_format(backup->oldest_ms, time));
+        cli_note("older backups reach back to %s", copy_time_format(backup->oldest_ms, time));
     }
 }
 

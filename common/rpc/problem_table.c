@@ -306,7 +306,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_REPLICA_REPAIRING] = {
         "replica_repairing", PROBLEM_UNHEALTHY, PROBLEM_OF_SERVER, 0,
         "A damaged replica is being copied again from the leader.",
-        "wait for the copy, and check the disk",
+        "wait for the repair, and check the disk",
         "damage.md"},
     [PROBLEM_RECORDS_LOST] = {
         "records_lost", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,

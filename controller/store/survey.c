@@ -418,7 +418,7 @@ static void survey_report(const struct store_survey *survey, const struct backup
     buffer_append(report, buffer_bytes(&survey->missing).data, survey->missing.size);
     buffer_append_format(
         report,
-        "  all records and group offsets after the last upload or copy of their partition\n"
+        "  all records and group offsets after the last upload or backup of their partition\n"
         "  all changes of topics, configs, users, ACLs and quotas after %s, including revocations\n\n"
         "New records reuse the offsets of missing ones. Group offsets are capped at the restored ends.\n"
         "A transaction can return in part, because each partition was uploaded by itself.\n"

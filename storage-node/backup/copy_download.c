@@ -376,7 +376,8 @@ static void download_done(struct store_task *task, enum status status)
             download_report_damage(download);
         }
         if (status == STATUS_NOT_FOUND) {
-            (void)!store_fail(&task->call, status, "%s; if the original runs, it has replaced that copy: restore again",
+            (void)!store_fail(&task->call, status,
+                              "%s; if the original runs, it has replaced that backup: restore again",
                               task->call.problem);
         }
         download_fail(download, task->call.problem);
@@ -400,7 +401,7 @@ static void download_fetch(struct copy_download *download, const struct restored
     } else if (tier_readable_store(shard) == NULL) {
         download_postpone(download);
     } else if (!store_name_set(&download->name, restored->copy)) {
-        download_fail(download, "the metadata names no valid copy");
+        download_fail(download, "the metadata names no valid backup");
     } else {
         download->offset = offset;
         download->image = image_ref(shard->image);

@@ -516,8 +516,8 @@ static void upload_begun(struct store_task *task, enum status status)
     upload->lacks_records = differs && !copy_is_of_former_owner(upload, partition->log);
     if (upload->lacks_records && !upload->accepts_loss) {
         upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
-                                    "the log has lost records that its copy has, up to offset %lld, so no new copy is "
-                                    "made for remote.undelete.ms; replace the log by the copy with an undelete or a "
+                                    "the log has lost records that its backup has, up to offset %lld, so no backup is "
+                                    "made for remote.undelete.ms; replace the log by the backup with an undelete or a "
                                     "restore, or keep the log with millrace store repair --accept-loss",
                                     (long long)upload->previous.end_offset - 1));
         return;

@@ -185,7 +185,7 @@ static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, 
         return status;
     }
     trace_warn("partition_set_aside", T_TEXT("path", path), T_TEXT("now", stray),
-               T_TEXT("why", "the replica continued in another log directory before this copy was deleted"));
+               T_TEXT("why", "the replica continued in another log directory before this log was deleted"));
     return disk_sync_parent(disk, stray);
 }
 

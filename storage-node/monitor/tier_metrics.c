@@ -63,7 +63,7 @@ static void write_tier_gauges(const struct tier_snapshot *total, struct expositi
         {"millrace_tier_overdue_partitions", "Partitions led by this node whose next upload is long overdue.",
          total->led.overdue, false},
         {"millrace_store_copy_age_seconds",
-         "Age of the oldest whole copy among the partitions that this node leads; an election resets it.",
+         "Age of the oldest backup among the partitions that this node leads; an election resets it.",
          total->copy_age_ms, true},
     };
 
@@ -119,16 +119,16 @@ void tier_metrics_write(const struct tier_snapshot *total, struct exposition *ou
          "1 if this node found the cluster's marker in its store when it last looked, otherwise 0.", total->usable},
         {METRIC_COUNTER, "millrace_store_denied_total",
          "Operations that failed because credentials for the store were missing or refused.", total->store.denied},
-        {METRIC_COUNTER, "millrace_store_copy_failures_total", "Whole copies of partitions that failed.",
+        {METRIC_COUNTER, "millrace_store_copy_failures_total", "Backups of partitions that failed.",
          total->copy_failures},
         {METRIC_GAUGE, "millrace_store_copies_unconfirmed",
-         "Partitions whose last whole copy failed, or that this node has yet to copy as their leader.",
+         "Partitions whose last backup failed, or that this node has yet to back up as their leader.",
          total->copies_unconfirmed},
     };
 
     if (total->configured || total->backups_stopped) {
         exposition_family(out, METRIC_GAUGE, "millrace_store_backup_overdue",
-                          "1 if a backup of the metadata or a whole copy is overdue, or the cluster is a guest.");
+                          "1 if a backup of the metadata or of a partition is overdue, or the cluster is a guest.");
         exposition_count(out, NULL, 0, total->backups_stopped);
     }
     if (!total->configured) {

@@ -145,9 +145,9 @@ static void judge_copy(void *context, const char *path)
     scan->status = disk_sync_parent(node->env->disk, renamed);
     directories_forget(node->service.directories, entry.topic, entry.partition);
     trace_error("partition_missed_restore", T_TEXT("path", path), T_TEXT("now", renamed),
-                T_TEXT("why", "after the metadata was restored, a leader was elected without this copy, which may "
+                T_TEXT("why", "after the metadata was restored, a leader was elected without this replica, which may "
                               "have records that the leader lacks"),
-                T_TEXT("to_do", "compare the copy with the partition, and remove it if it is not needed"));
+                T_TEXT("to_do", "compare its log with the partition, and remove it if it is not needed"));
 }
 
 /* Judges the copies in each working log directory that has not dealt with the image's restore. What an operator has put

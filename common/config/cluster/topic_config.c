@@ -168,7 +168,7 @@ static const struct topic_config_definition definitions[] = {
     {CONFIG_BOOLEAN("preallocate", DYNAMIC, "false", "Preallocate the full size of a new segment on disk."),
      SYNONYM("log.preallocate")},
     {CONFIG_BOOLEAN("remote.backup.enable", DYNAMIC | CONFIG_FLAG_OWN, "false",
-                    "Copy this topic, which is not tiered, to the store periodically, so that a restore from the "
+                    "Back up this topic, which is not tiered, to the store periodically, so that a restore from the "
                     "store brings its records back. If there is a store, the default is log.remote.backup.enable."),
      {{0}}},
     {CONFIG_INT64("remote.backup.retention.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "86400000", 0, INT64_MAX,
@@ -194,7 +194,7 @@ static const struct topic_config_definition definitions[] = {
                     "delivery.headers.enable."),
      {{0}}},
     {CONFIG_INT64("remote.undelete.ms", CONFIG_UNIT_MS, DYNAMIC | CONFIG_FLAG_OWN, "86400000", 0, INT64_MAX,
-                  "Time for which the store keeps a deleted topic, or whole copies after remote.backup.enable is "
+                  "Time for which the store keeps a deleted topic, or its backups after remote.backup.enable is "
                   "turned off; 0 erases them at once. At most log.remote.undelete.max.ms."),
      SYNONYM("log.remote.undelete.ms")},
     {CONFIG_INT64("retention.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,

@@ -111,13 +111,13 @@ static void write_partitions_without_copy(struct request *request, const struct 
             json_number(request->json, i);
             any = true;
         } else if (copy.skipped) {
-            warning = "The topic may lack records, because a newer copy is damaged or incomplete.";
+            warning = "The topic may lack records, because a newer backup is damaged or incomplete.";
         } else if (copy.undecided > 0 && warning == NULL) {
             warning = "The backup lacks the outcome of transactions that were open, so they count as aborted.";
         }
     }
     json_end_array(request->json);
-    warning = any ? "The topic exists again, but the partitions that have no complete copy are empty." : warning;
+    warning = any ? "The topic exists again, but the partitions that have no complete backup are empty." : warning;
     if (warning != NULL) {
         json_member_text(request->json, "warning", warning);
     }
@@ -156,7 +156,7 @@ void undelete_topic(struct request *request)
         json_member_bool(request->json, "ok", true);
         write_copy_faults(request, tier_change_result_of(response).topic_id,
                           "The topic exists again, but whether the store has its records is not known yet. A partition "
-                          "without a complete copy returns empty. Repeat the request for the result.");
+                          "without a complete backup returns empty. Repeat the request for the result.");
         json_end_object(request->json);
     }
 }

@@ -344,7 +344,7 @@ static bool undelete(const struct tier_step *step)
     return true;
 }
 
-/* Why the topic has no copy from before the time; NULL: it may have one. */
+/* Why the topic has no backup from before the time; NULL: it may have one. */
 static const char *restore_refusal(const struct decision *decision, const struct topic_image *topic, int64_t before_ms)
 {
     const struct image *image = decision->image;
@@ -352,10 +352,10 @@ static const char *restore_refusal(const struct decision *decision, const struct
     bool has_earlier = false;
 
     if (tier_is_enabled(image, topic_image_name(topic))) {
-        return "A tiered topic has no earlier copies.";
+        return "A tiered topic has no earlier backups.";
     }
     if (!tier_has_copies(image, topic)) {
-        return "The topic has no copies, because remote.backup.enable is off.";
+        return "The topic has no backups, because remote.backup.enable is off.";
     }
     for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
         const struct copy_list list = tier_copy_list(image, (struct topic_partition){topic_image_id(topic), i});
@@ -366,7 +366,7 @@ static const char *restore_refusal(const struct decision *decision, const struct
     if (before_ms - RESTORE_CLOCK_SKEW_MS > latest_ms) {
         return "That time is in the future. A time without a zone is read as UTC.";
     }
-    return has_earlier ? NULL : "The topic has no copy from before that time.";
+    return has_earlier ? NULL : "The topic has no backup from before that time.";
 }
 
 static void suspend_compaction(const struct decision *decision, struct create_topics_request_topics *topic)
@@ -526,7 +526,7 @@ static bool release_copies(const struct tier_step *step, int64_t expires_ms)
     const struct decision *decision = step->decision;
 
     if (!has_expired(decision, expires_ms) || tier_is_undeleting(decision->image, step->change->topic_id)) {
-        return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's whole copies are still kept."));
+        return refuse_step(step, ERROR_POLICY_VIOLATION, STRING("The topic's backups are still kept."));
     }
     tier_kept_copies_store(decision->records, decision->image, step->change->topic_id, -1);
     return true;

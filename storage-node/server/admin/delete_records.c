@@ -190,7 +190,7 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
         return item->retry_ns > 0 ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
     }
     if (partition_is_tiered(partition) && deletion->offset > partition_start_offset(partition)) {
-        deletion->answer->backup_gap = STRING("a tiered topic has no earlier copies");
+        deletion->answer->backup_gap = STRING("a tiered topic has no earlier backups");
     }
     if (!deletion->deferred && deletion->offset > partition_start_offset(partition) &&
         !partition_may_delete_before(partition, deletion->offset)) {

@@ -99,7 +99,7 @@ class Undelete(LoadedCluster):
         expect_in('the reason', 'remote.log.copy.disable', warnings[1])
         self.run('topic', 'undelete', 'lagging')
         await_equal('the records of the other', ['one'], lambda: self.records('lagging'))
-        expect_in('the warning', 'no earlier copies', self.attempt('topic', 'empty', 'lagging', '--yes').stderr)
+        expect_in('the warning', 'no earlier backups', self.attempt('topic', 'empty', 'lagging', '--yes').stderr)
         self.run('topic', 'delete', 'disabled', 'lagging', '--purge', '--yes')
 
     def records(self, topic):
@@ -143,7 +143,7 @@ class Undelete(LoadedCluster):
         listed = copies()[1]
         self.run('topic', 'restore', 'ledger', '--before', str(listed['before_ms']), '--as', 'listed')
         await_equal('the records of a listed copy', listed['records'], lambda: len(self.records('listed')))
-        for words, text in ((('2020-01-01T00:00Z', '--as', 'x'), 'no copy from before'),
+        for words, text in ((('2020-01-01T00:00Z', '--as', 'x'), 'no backup from before'),
                             (('now', '--as', 'listed'), '--as'), (('soon', '--as', 'x'), 'is not a time'),
                             (('2999-01-01T00:00Z', '--as', 'x'), 'future')):
             done = self.attempt('topic', 'restore', 'ledger', '--before', *words)

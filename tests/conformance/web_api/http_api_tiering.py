@@ -118,7 +118,7 @@ def an_undelete_names_empty_partitions(world):
 
     def undelete():
         result = world.api.must('POST', f'/deleted-topics/{topic_id}/undelete', {})
-        expect_in('the warning', 'complete copy', result.get('warning', ''))
+        expect_in('the warning', 'complete backup', result.get('warning', ''))
         return result.get('partitions_without_copy')
 
     world.run('topic', 'create', 'copied', '-p', '2', '--config', 'remote.backup.enable=true',

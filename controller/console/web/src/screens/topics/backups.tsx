@@ -1,4 +1,4 @@
-// When a topic was last backed up, and its earlier copies.
+// When a topic was last backed up, and its earlier backups.
 import { useState } from "preact/hooks";
 import { send } from "../../api/client";
 import type { Schema } from "../../api/types";
@@ -69,13 +69,13 @@ export function Backups({ topic, backup }: { topic: string; backup: Backup }) {
             ),
         },
     ];
-    if (backup.oldest_ms === null) return <p>The topic has no copy yet.</p>;
+    if (backup.oldest_ms === null) return <p>The topic has no backup yet.</p>;
     return (
         <>
             <div class="card">
-                <Table label="Copies" columns={columns} rows={backup.copies} rowKey={(copy) => copy.before_ms} />
+                <Table label="Backups" columns={columns} rows={backup.copies} rowKey={(copy) => copy.before_ms} />
             </div>
-            {backup.has_more && <p>Older copies reach back to {dateTime(backup.oldest_ms)}.</p>}
+            {backup.has_more && <p>Older backups reach back to {dateTime(backup.oldest_ms)}.</p>}
         </>
     );
 }
