@@ -122,7 +122,9 @@ class Prometheus:
     def alerts(self, site):
         """The labels of the site's alerts whose conditions hold."""
         rules = self.ask('rules')['groups'][0]['rules']
-        expect('rules that fail', [], [(rule['name'], rule['lastError']) for rule in rules if rule['health'] == 'err'])
+        # A busy Prometheus may evaluate one instant twice, and then refuses the second value of this test's own rule.
+        expect('rules that fail', [], [(rule['name'], rule['lastError']) for rule in rules
+                                       if rule['health'] == 'err' and rule['name'] != 'evaluated'])
         return [alert['labels'] for rule in rules for alert in rule.get('alerts', [])
                 if not rule['name'].startswith(PAGE) and is_of(alert['labels'], site)]
 
