@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/encoding.h"
 #include "common/base/memory.h"
 #include "common/config/placeholders.h"
 #include "common/config/properties.h"
@@ -20,12 +21,13 @@
 #define WARNING_SIZE_MAX 4096
 
 /* Kinds of input that is accepted without effect; each becomes one sentence. */
-enum warning_kind { WARNING_FOREIGN, WARNING_OTHER_ROLE, WARNING_ENVIRONMENT, WARNING_KINDS };
+enum warning_kind { WARNING_FOREIGN, WARNING_OTHER_ROLE, WARNING_ENVIRONMENT, WARNING_RULE, WARNING_KINDS };
 
 static const char *const warning_texts[] = {
     [WARNING_FOREIGN] = "Kafka keys that have no effect in Millrace: ",
     [WARNING_OTHER_ROLE] = "ignored keys that belong to the other server role: ",
     [WARNING_ENVIRONMENT] = "environment variables that match no key: ",
+    [WARNING_RULE] = "",
 };
 
 #define LISTENER_PREFIX "listener.name."
@@ -172,6 +174,12 @@ static void config_note(struct config *config, enum warning_kind kind, struct st
     }
 }
 
+void config_warn(struct config *config, const char *text)
+{
+    ASSERT(config->inputs != NULL);
+    config_note(config, WARNING_RULE, string_of(text));
+}
+
 static bool foreign_matches(const char *pattern, struct string name)
 {
     const size_t size = strlen(pattern);
@@ -221,6 +229,8 @@ static enum status config_refuse_unknown(const struct config *config, struct str
     }
     if (nearest != NULL) {
         config_problem_set(problem, "unknown key \"%.*s\": did you mean %s?", STRING_ARGS(name), nearest);
+    } else if (properties_key_is_stray(name)) {
+        config_problem_set(problem, PROPERTIES_STRAY_LINE);
     } else {
         config_problem_set(problem, "unknown key \"%.*s\"", STRING_ARGS(name));
     }
@@ -331,6 +341,7 @@ static void entry_set(struct config *config, struct config_entry *entry, struct 
     entry->value = value;
     entry->source = given->source;
     entry->line = given->line;
+    entry->place = arena_copy_string(&config->arena, string_of(given->place)).data;
     entry->written = arena_copy_string(&config->arena, string_of(given->written)).data;
 }
 
@@ -354,6 +365,7 @@ static enum status config_set_of_listener(struct config *config, const struct co
     }
     status = config_setting_parse(given, entry->definition, &config->arena, &value, problem);
     if (status != STATUS_OK) {
+        config_find_own(config, key)->refused = true;
         return status;
     }
     setting = find_listener_setting(config, listener, key);
@@ -399,13 +411,17 @@ static void config_set(struct config *config, const struct config_setting *given
         config_note(config, WARNING_FOREIGN, name);
         return;
     }
-    if (entry == NULL && is_of_listener(name)) {
+    if (!utf8_valid(bytes_of_string(string_of(given->value)))) {
+        status = config_invalid(&problem, "%s: the value is not UTF-8 text", given->name);
+    } else if (entry == NULL && is_of_listener(name)) {
         status = config_set_of_listener(config, given, &problem);
     } else if (entry == NULL) {
         status = config_set_foreign(config, name, given, &problem);
     } else {
         status = config_setting_parse(given, entry->definition, &config->arena, &value, &problem);
-        entry->refused = entry->refused || status != STATUS_OK;
+    }
+    if (status != STATUS_OK && entry != NULL) {
+        entry->refused = true;
     }
     if (status != STATUS_OK) {
         config_setting_locate(given, &problem);

@@ -77,6 +77,7 @@ struct config_entry {
     struct config_value standard; /* the default's value */
     enum config_source source;
     int line; /* in the file, if the source is the file */
+    const char *place;   /* as in struct config_setting */
     const char *written; /* the text with its placeholders; NULL if it had none */
     bool refused; /* a value was given and is invalid; never in a config that config_read returns */
 };
@@ -93,9 +94,12 @@ char *const *config_environment(const struct config *config);
 /* For a schema's `check`, while the config is being read. */
 /* Whether `status` is OK. If not, `problem` is reported and the config will be refused. */
 bool config_passes(struct config *config, enum status status, const struct config_problem *problem);
+/* Adds a clause about something that is accepted without effect to the config's warnings. Copies `text`. */
+void config_warn(struct config *config, const char *text);
 /* Replaces the default of a key of the schema. The texts of `value` must outlive the config. */
 void config_set_default(struct config *config, const char *name, struct config_value value);
-/* Whether an invalid value was given for the key: a rule that depends on it would only report a consequence. */
+/* Whether an invalid value was given for the key, also for one listener: a rule that depends on it would only report a
+ * consequence. */
 bool config_is_refused(const struct config *config, const char *name);
 /* The disk on which to check the files of keys and certificates; NULL: they are not to be opened. */
 struct disk *config_keys_disk(const struct config *config);

@@ -5,6 +5,8 @@
 #include "common/base/assert.h"
 #include "common/base/encoding.h"
 
+#include <ctype.h>
+
 #define WARNING_ITEMS_MAX 20
 
 struct cursor {
@@ -279,6 +281,21 @@ const struct property *properties_get(const struct properties *properties, struc
         }
     }
     return NULL;
+}
+
+bool properties_key_is_stray(struct string key)
+{
+    bool capital = false;
+
+    for (size_t i = 0; i < key.size; i++) {
+        const unsigned char c = (unsigned char)key.data[i];
+
+        if (!isalnum(c) && c != '+' && c != '/') {
+            return false;
+        }
+        capital = capital || isupper(c);
+    }
+    return capital;
 }
 
 struct config_setting property_setting(const struct property *property, const char *path, struct arena *arena)

@@ -35,6 +35,10 @@ MUST_USE enum status properties_parse(struct bytes text, struct arena *arena, st
                                       struct config_problem *problem);
 /* NULL if the key is not there. */
 const struct property *properties_get(const struct properties *properties, struct string key);
+/* Whether a key looks like a line of base64, as when a PEM block lacks its backslashes. Messages must not quote it, and
+ * say PROPERTIES_STRAY_LINE instead. */
+bool properties_key_is_stray(struct string key);
+#define PROPERTIES_STRAY_LINE "this line is no setting; each line of a value but the last must end with a backslash"
 /* The property as a setting of the file at `path`. It borrows the property's texts, and its place lives in `arena`. */
 struct config_setting property_setting(const struct property *property, const char *path, struct arena *arena);
 /* For a server's file: one sentence in `arena` about repeated keys and values that Kafka reads differently. NULL if

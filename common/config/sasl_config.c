@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/config/oauth_config.h"
 #include "common/config/server_config.h"
+#include "common/config/setting.h"
 
 #define JAAS_KEY "sasl.jaas.config"
 
@@ -30,8 +31,12 @@ enum status sasl_config_jaas(const struct config *config, struct string listener
     if (entry->value.null || jaas_read_for(entry->value.text, mechanism, arena, jaas, &why) == STATUS_OK) {
         return STATUS_OK;
     }
-    return config_invalid(problem, "%s (listener %.*s): the value %s", entry->definition->name, STRING_ARGS(listener),
-                          why.why);
+    const enum status status = config_invalid(
+        problem, "%s: the value %s%s", entry->definition->name, why.why,
+        entry->written != NULL ? "; quotes and backslashes must also be escaped in what its placeholders give" : "");
+
+    config_setting_locate(&(struct config_setting){.place = entry->place}, problem);
+    return status;
 }
 
 /* The mechanism with which cluster members authenticate on a listener of this name. */
@@ -54,7 +59,8 @@ enum status sasl_config_read(const struct config *config, struct string listener
     enum status status = sasl_config_jaas(config, listener, mechanism, arena, &jaas, problem);
 
     *login = (struct sasl_listener){.name = listener, .identity = {.mechanism = mechanism}};
-    if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.data != NULL) {
+    /* SCRAM would accept an empty password, which is what an unset variable usually becomes. */
+    if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.size > 0) {
         login->identity.name = jaas.username;
         login->identity.password = jaas.password;
         login->identity.alternate = config_of_listener(config, listener, "sasl.member.alternate.password")->value.text;
@@ -64,39 +70,48 @@ enum status sasl_config_read(const struct config *config, struct string listener
 }
 
 /* Nodes and controllers need credentials to authenticate to each other. */
-static enum status check_identity(const struct sasl_listener *login, struct config_problem *problem)
+static enum status check_identity(const struct config *config, const struct sasl_listener *login,
+                                  struct config_problem *problem)
 {
-    if (login->identity.name.data != NULL) {
+    if (login->identity.name.data != NULL || config_is_refused(config, JAAS_KEY) ||
+        config_is_refused(config, jaas_keys[login->identity.mechanism])) {
         return STATUS_OK;
     }
     return config_invalid(problem,
                           "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
-                          "authenticate to each other", STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
+                          "authenticate to each other; the password must not be empty",
+                          STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
 }
 
-enum status sasl_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
+enum status sasl_config_check(struct config *config, struct arena *arena, struct config_problem *problem)
 {
     const struct string controllers = server_config_controller_listener(config);
     const struct string of_http = oauth_config_of_http(config, arena);
     size_t count;
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
     struct sasl_listener login;
+    bool ignores_users = false;
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
             status = sasl_config_read(config, listeners[i].name, arena, &login, problem);
+            ignores_users |= login.plain.ignores_users;
             if (status == STATUS_OK && oauth_config_is_enabled(config, listeners[i].name)) {
                 status = oauth_config_check(config, listeners[i].name, arena, problem);
             }
         }
+    }
+    if (ignores_users) {
+        config_warn(config, "the user_NAME options of a ScramLoginModule define no users: move them to a "
+                            "PlainLoginModule");
     }
     if (status == STATUS_OK && of_http.data != NULL) {
         status = oauth_config_check(config, of_http, arena, problem);
     }
     if (status == STATUS_OK && security_needs_sasl(server_config_controller_protocol(config))) {
         status = sasl_config_read(config, controllers, arena, &login, problem);
-        status = status == STATUS_OK ? check_identity(&login, problem) : status;
+        status = status == STATUS_OK ? check_identity(config, &login, problem) : status;
     }
     return status;
 }

@@ -26,7 +26,6 @@ MUST_USE enum status sasl_config_read(const struct config *config, struct string
 /* For a schema's check: whether the JAAS text of every SASL listener can be read, whether the settings for
  * OAUTHBEARER are complete where it is offered, and whether there is an identity for the controllers if they require
  * one. */
-MUST_USE enum status sasl_config_check(const struct config *config, struct arena *arena,
-                                       struct config_problem *problem);
+MUST_USE enum status sasl_config_check(struct config *config, struct arena *arena, struct config_problem *problem);
 
 #endif

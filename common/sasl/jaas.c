@@ -84,8 +84,11 @@ static enum status read_option(struct jaas_reader *reader, struct jaas *jaas)
         jaas->delegated = string_is(value, "true");
     } else if (string_is(name, "password")) {
         jaas->password = value;
-    } else if (!jaas->scram && name.size > prefix && string_starts_with(name, STRING(USER_PREFIX))) {
-        return add_user(reader, jaas, (struct jaas_user){{name.data + prefix, name.size - prefix}, value});
+    } else if (name.size > prefix && string_starts_with(name, STRING(USER_PREFIX))) {
+        jaas->ignores_users = jaas->scram;
+        if (!jaas->scram) {
+            return add_user(reader, jaas, (struct jaas_user){{name.data + prefix, name.size - prefix}, value});
+        }
     }
     return STATUS_OK;
 }
@@ -163,6 +166,7 @@ static enum status combine(struct jaas_reader *reader, const struct jaas *module
             (identity == NULL || serves(module, mechanism) || !serves(identity, mechanism))) {
             identity = module;
         }
+        jaas->ignores_users |= module->ignores_users;
         jaas->truststore = module->truststore.data != NULL ? module->truststore : jaas->truststore;
         for (size_t k = 0; k < module->user_count && status == STATUS_OK; k++) {
             status = add_user(reader, jaas, module->users[k]);

@@ -26,6 +26,7 @@ struct jaas {
     struct string truststore; /* OAuthBearerLoginModule's ssl.truststore.location; null if not given */
     struct string username; /* null if not given */
     struct string password;
+    bool ignores_users; /* a ScramLoginModule has user_NAME options */
     struct jaas_user *users;
     size_t user_count;
 };

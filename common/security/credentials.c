@@ -60,6 +60,28 @@ static void add_login(struct credentials *credentials, const struct config *conf
     login->identity.secret = credentials->secret;
 }
 
+static bool identities_equal(const struct sasl_identity *a, const struct sasl_identity *b)
+{
+    return a != NULL && b != NULL && string_equal(a->name, b->name) && string_equal(a->password, b->password);
+}
+
+/* Whether servers log in with `identity`, or cluster.members names it. Any other username and password of a JAAS text
+ * mean nothing to Kafka, and are often made up or copied from an example. */
+static bool is_members_identity(const struct credentials *credentials, const struct config *config,
+                                const struct config_listener *listeners, size_t count,
+                                const struct sasl_identity *identity)
+{
+    const struct membership listed = {.listed = string_of(config_string(config, "cluster.members"))};
+    bool used = membership_names(&listed, identity->name) ||
+                identities_equal(identity, credentials_to_controllers(credentials));
+
+    for (size_t i = 0; i < count && !used; i++) {
+        used = members_of_listener(config, &listeners[i], STRING_NULL).serves_members &&
+               identities_equal(identity, credentials_identity(credentials, listeners[i].name));
+    }
+    return used;
+}
+
 static void make_rules(const struct credentials *credentials, const struct config *config,
                        const struct config_listener *listener, struct sasl_listener *login)
 {
@@ -152,9 +174,21 @@ struct credentials *credentials_create(const struct config *config, const uint8_
     credentials->issuers = arena_need(&credentials->arena, count + 1, sizeof(*credentials->issuers));
     for (size_t i = 0; i < count; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
-            struct sasl_listener *login = &credentials->credentials[credentials->count];
-
             add_login(credentials, config, listeners[i].name);
+        }
+    }
+    credentials->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
+    if (credentials->to_controllers) {
+        add_login(credentials, config, server_config_controller_listener(config));
+        credentials->members[count].user = credentials_to_controllers(credentials)->name;
+    }
+    for (size_t i = 0, logins = 0; i < count; i++) {
+        if (security_needs_sasl(listeners[i].protocol)) {
+            struct sasl_listener *login = &credentials->credentials[logins++];
+
+            if (!is_members_identity(credentials, config, listeners, count, &login->identity)) {
+                login->identity.name = STRING_NULL;
+            }
             make_rules(credentials, config, &listeners[i], login);
             if (login->rules.offered[SASL_OAUTHBEARER]) {
                 login->rules.bearer = make_bearer_rules(credentials, config, listeners[i].name, count);
@@ -169,11 +203,6 @@ struct credentials *credentials_create(const struct config *config, const uint8_
 
     credentials->http_bearer = of_http.data != NULL ? make_bearer_rules(credentials, config, of_http, count) : NULL;
     credentials->listener_count = count;
-    credentials->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
-    if (credentials->to_controllers) {
-        add_login(credentials, config, server_config_controller_listener(config));
-        credentials->members[count].user = credentials_to_controllers(credentials)->name;
-    }
     return credentials;
 }
 

@@ -347,19 +347,68 @@ static void credentials_come_from_jaas_texts(void **state)
     credentials_destroy(logins);
 }
 
+/* Whether the listener B, which only clients use, takes the user of a JAAS text for a member. */
+static bool clients_listener_has_member(struct fixture *fixture, const char *protocols, const char *settings)
+{
+    static const uint8_t secret[SASL_SECRET_SIZE] = {1};
+    char file[1000];
+
+    (void)snprintf(file, sizeof(file), NODE_FILE "listeners=A://:9092,B://:9093\ninter.broker.listener.name=A\n"
+                   "listener.security.protocol.map=B:SASL_PLAINTEXT,%s\n%s", protocols, settings);
+    assert_node(fixture, file);
+    struct credentials *logins = credentials_create(fixture->config, secret);
+    const bool logs_in = credentials_rules(logins)[1]->member != NULL;
+
+    assert_int_equal(credentials_members(logins)[1].user.data != NULL, logs_in);
+    assert_int_equal(credentials_identity(logins, STRING("B")) != NULL, logs_in);
+    credentials_destroy(logins);
+    return logs_in;
+}
+
+#define GENERAL_LOGIN "sasl.jaas.config=" SCRAM_MODULE "username=node password=all;\n"
+#define LOGIN_OF_B(user) "listener.name.b.scram-sha-512.sasl.jaas.config=" SCRAM_MODULE user ";\n"
+
+static void only_a_user_that_servers_log_in_as_is_a_member(void **state)
+{
+    const char *open = "A:PLAINTEXT,CONTROLLER:PLAINTEXT";
+    const char *closed = "A:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT";
+
+    assert_false(clients_listener_has_member(*state, open, GENERAL_LOGIN));
+    assert_false(clients_listener_has_member(*state, open, LOGIN_OF_B("username=unused password=unused")));
+    assert_false(clients_listener_has_member(*state, closed, GENERAL_LOGIN LOGIN_OF_B("username=node password=x")));
+    assert_true(clients_listener_has_member(*state, closed, GENERAL_LOGIN));
+    assert_true(clients_listener_has_member(*state, "A:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", GENERAL_LOGIN));
+    assert_true(clients_listener_has_member(*state, open, GENERAL_LOGIN "cluster.members=User:node\n"));
+}
+
+static void users_of_a_scram_module_cause_a_warning(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_node(fixture, SASL_FILE "sasl.jaas.config=" SCRAM_MODULE "username=node password=all user_shop=pw;\n");
+    assert_int_equal(config_warning_count(fixture->config), 1);
+    assert_non_null(strstr(config_warning_at(fixture->config, 0), "move them to a PlainLoginModule"));
+}
+
 static void broken_logins_are_refused(void **state)
 {
     static const char sasl[] = "listeners=A://:9092\nlistener.security.protocol.map=A:SASL_SSL,CONTROLLER:PLAINTEXT\n"
                                "sasl.jaas.config=secret";
 
     assert_node_refused(*state, sasl,
-                        "sasl.jaas.config (listener A): the value must begin with "
+                        "f.properties: line 5: sasl.jaas.config: the value must begin with "
                         "org.apache.kafka.common.security.plain.PlainLoginModule, "
                         "org.apache.kafka.common.security.scram.ScramLoginModule or "
                         "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule");
     assert_node_refused(*state, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL",
                         "listener.name.CONTROLLER.scram-sha-512.sasl.jaas.config: required, with the username and "
-                        "password that cluster members use to authenticate to each other");
+                        "password that cluster members use to authenticate to each other; the password must not be "
+                        "empty");
+    assert_node_refused(*state, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL\n"
+                                "sasl.jaas.config=" SCRAM_MODULE "username=member password=\"\";",
+                        "listener.name.CONTROLLER.scram-sha-512.sasl.jaas.config: required, with the username and "
+                        "password that cluster members use to authenticate to each other; the password must not be "
+                        "empty");
     assert_node_refused(*state, "sasl.kerberos.service.name=kafka",
                         "f.properties: line 3: sasl.kerberos.service.name: Kerberos (GSSAPI) is not supported: use "
                         "SCRAM");
@@ -561,6 +610,8 @@ int main(void)
         TEST(listeners_need_a_protocol_and_a_role),
         TEST(the_way_between_nodes_is_one_listener),
         TEST(credentials_come_from_jaas_texts),
+        TEST(only_a_user_that_servers_log_in_as_is_a_member),
+        TEST(users_of_a_scram_module_cause_a_warning),
         TEST(broken_logins_are_refused),
         TEST(advertised_listeners_belong_to_listeners),
         TEST(what_is_not_advertised_advertises_itself),
