@@ -3,6 +3,7 @@
 
 #include "cli/text/text.h"
 #include "cli/text/times.h"
+#include "common/config/properties.h"
 #include "common/env/security.h"
 
 #include <stddef.h>
@@ -318,7 +319,8 @@ static bool take_property(struct client_properties *properties, const struct con
         /* An application's file also configures its serializers and the application itself. A probable typing mistake
          * is refused even there, and so is transactional.id, whose guarantee these commands do not give. */
         if (strcmp(given->place, "-X") != 0 && nearest == NULL && strcmp(given->name, "transactional.id") != 0) {
-            buffer_append_format(unused, "%s%s", unused->size > 0 ? ", " : "", given->name);
+            buffer_append_format(unused, "%s%s", unused->size > 0 ? ", " : "",
+                                 properties_key_is_stray(string_of(given->name)) ? given->place : given->name);
             return true;
         }
         cli_error("%s: unknown property \"%s\"%s%s%s", given->place, given->name,

@@ -89,12 +89,19 @@ void property_options_deinit(struct property_options *given)
     *given = (struct property_options){0};
 }
 
-const char *property_options_get(const struct property_options *given, const char *name)
+const struct config_setting *property_options_find(const struct property_options *given, const char *name)
 {
-    const char *value = NULL;
+    const struct config_setting *found = NULL;
 
     for (size_t i = 0; i < given->count; i++) {
-        value = strcmp(given->items[i].name, name) == 0 ? given->items[i].value : value;
+        found = strcmp(given->items[i].name, name) == 0 ? &given->items[i] : found;
     }
-    return value;
+    return found;
+}
+
+const char *property_options_get(const struct property_options *given, const char *name)
+{
+    const struct config_setting *found = property_options_find(given, name);
+
+    return found != NULL ? found->value : NULL;
 }

@@ -25,7 +25,9 @@ MUST_USE enum status property_options_add_text(struct property_options *given, c
                                                struct config_problem *problem);
 /* Fills in the placeholders of all properties. The caller must then look for those that have a `problem`. */
 void property_options_fill(struct property_options *given, const struct placeholder_sources *sources);
-/* The value that counts, or NULL. */
+/* The property that counts, or NULL. It is valid until the list changes. */
+const struct config_setting *property_options_find(const struct property_options *given, const char *name);
+/* Its value, or NULL. */
 const char *property_options_get(const struct property_options *given, const char *name);
 /* `text` without blanks at its start, and without blanks and line breaks at its end. */
 struct string properties_trim(struct string text);

@@ -19,22 +19,24 @@
 _Static_assert(CONFIG_PROBLEM_MAX >= TLS_PROBLEM_MAX, "one text holds either problem");
 
 /* A value that an error text may show. A stray backslash joins the next line, which may hold a password, to a value. */
-static const char *quotable(const char *value)
+static const char *quotable(const struct config_setting *property)
 {
+    const char *value = config_setting_shown(property);
+
     return strlen(value) <= QUOTED_MAX && strpbrk(value, "=: ") == NULL ? value : "...";
 }
 
 enum status client_security_protocol(const struct property_options *given, enum security_protocol *protocol,
                                      struct config_problem *problem)
 {
-    const char *text = property_options_get(given, "security.protocol");
+    const struct config_setting *property = property_options_find(given, "security.protocol");
 
     *protocol = SECURITY_PLAINTEXT;
-    if (text == NULL || security_protocol_parse(string_of(text), protocol)) {
+    if (property == NULL || security_protocol_parse(string_of(property->value), protocol)) {
         return STATUS_OK;
     }
     return config_invalid(problem, "security.protocol: \"%s\" is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-                          quotable(text));
+                          quotable(property));
 }
 
 /* --- TLS --- */
@@ -189,21 +191,23 @@ static enum status read_bearer(struct client_security *security, const struct pr
 static enum status read_sasl(struct client_security *security, const struct property_options *given,
                              struct config_problem *problem)
 {
-    const char *text = property_options_get(given, "sasl.jaas.config");
-    const char *mechanism = property_options_get(given, "sasl.mechanism");
+    const struct config_setting *text = property_options_find(given, "sasl.jaas.config");
+    const struct config_setting *mechanism = property_options_find(given, "sasl.mechanism");
     const char *name = property_options_get(given, "sasl.username");
     const char *password = property_options_get(given, "sasl.password");
     struct sasl_identity *identity = &security->sasl;
     struct jaas jaas = {.scram = text == NULL};
     const char *why = "";
 
-    if (text != NULL && jaas_read(string_of(text), &security->arena, &jaas, &why) != STATUS_OK) {
-        return config_invalid(problem, "sasl.jaas.config: the text %s", why);
+    if (text != NULL && jaas_read(string_of(text->value), &security->arena, &jaas, &why) != STATUS_OK) {
+        config_problem_set(problem, "sasl.jaas.config: the text %s", why);
+        config_setting_locate(text, problem);
+        return STATUS_INVALID;
     }
-    mechanism = mechanism != NULL ? mechanism : property_options_get(given, "sasl.mechanisms");
+    mechanism = mechanism != NULL ? mechanism : property_options_find(given, "sasl.mechanisms");
     identity->mechanism = jaas.scram ? SASL_SCRAM_SHA_512 : SASL_PLAIN;
     identity->mechanism = jaas.bearer ? SASL_OAUTHBEARER : identity->mechanism;
-    if (mechanism != NULL && !sasl_mechanism_find(string_of(mechanism), &identity->mechanism)) {
+    if (mechanism != NULL && !sasl_mechanism_find(string_of(mechanism->value), &identity->mechanism)) {
         return config_invalid(problem,
                               "sasl.mechanism: \"%s\" is not PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
                               quotable(mechanism));

@@ -8,6 +8,7 @@
 
 #define OPENING "${"
 #define DOLLAR "${$}"
+#define PROBLEMS_MAX 5 /* of one value; more would not fit into a message */
 #define PROVIDER_PREFIX "config.providers."
 #define PROVIDER_PACKAGE "org.apache.kafka.common.config.provider."
 
@@ -152,10 +153,11 @@ static const struct provider {
     const char *name;
     const char *class_name;
     provider_function fill;
+    int parts; /* between the braces, with the provider's name */
 } providers[] = {
-    {"env", PROVIDER_PACKAGE "EnvVarConfigProvider", from_environment},
-    {"file", PROVIDER_PACKAGE "FileConfigProvider", from_properties},
-    {"directory", PROVIDER_PACKAGE "DirectoryConfigProvider", from_directory},
+    {"env", PROVIDER_PACKAGE "EnvVarConfigProvider", from_environment, 2},
+    {"file", PROVIDER_PACKAGE "FileConfigProvider", from_properties, 3},
+    {"directory", PROVIDER_PACKAGE "DirectoryConfigProvider", from_directory, 3},
 };
 
 /* The value of config.providers.NAME.class without blanks around it; null if it is not set. */
@@ -194,6 +196,24 @@ static bool split(char *text, struct placeholder *placeholder)
     return true;
 }
 
+/* Leaves out what follows the provider's parts, because it may be a shell's default value, and thus a password. */
+static const char *quoted(struct string whole, const struct provider *provider, struct arena *arena)
+{
+    size_t size = 0;
+
+    for (int colons = 0; size < whole.size && colons < provider->parts; size++) {
+        colons += whole.data[size] == ':';
+    }
+    return arena_format(arena, "%.*s%s", (int)size, whole.data, size < whole.size ? "...}" : "").data;
+}
+
+/* A quote or a line end shows that the brace is that of a later placeholder. */
+static bool is_closed(struct string whole)
+{
+    return whole.data[whole.size - 1] == '}' && memchr(whole.data, '"', whole.size) == NULL &&
+           memchr(whole.data, '\n', whole.size) == NULL;
+}
+
 /* `whole` includes the braces. Only the placeholder of a known provider is quoted: any other may be a part of a
  * password that happens to look like one. */
 static const char *fill_placeholder(struct filler *filler, struct string whole)
@@ -201,6 +221,9 @@ static const char *fill_placeholder(struct filler *filler, struct string whole)
     if (string_is(whole, DOLLAR)) {
         buffer_append(&filler->value, "$", 1);
         return NULL;
+    }
+    if (!is_closed(whole)) {
+        return "a placeholder lacks its closing brace; if \"${\" is a part of the value, write \"${$}{\"";
     }
     const size_t size = whole.size - strlen(OPENING "}");
     char *inside = arena_need(filler->arena, size + 1, 1);
@@ -215,7 +238,8 @@ static const char *fill_placeholder(struct filler *filler, struct string whole)
                                 : strcmp(placeholder.provider, one->name) == 0) {
             const char *why = one->fill(filler, &placeholder);
 
-            return why != NULL ? arena_format(filler->arena, "cannot fill in %.*s: %s", STRING_ARGS(whole), why).data
+            return why != NULL ? arena_format(filler->arena, "cannot fill in %s: %s",
+                                              quoted(whole, one, filler->arena), why).data
                                : NULL;
         }
     }
@@ -228,13 +252,30 @@ static const char *fill_placeholder(struct filler *filler, struct string whole)
            "\"${\" is a part of the value, write \"${$}{\"";
 }
 
-/* The first placeholder of `text` with its braces; null if there is none. */
+static bool begins_with_provider(const char *text)
+{
+    for (const struct provider *one = providers; one < providers + ARRAY_COUNT(providers); one++) {
+        if (strncmp(text, one->name, strlen(one->name)) == 0 && text[strlen(one->name)] == ':') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first placeholder of `text` with its braces; null if there is none. Without a closing brace, only a provider's
+ * name makes it one, and it reaches to the end of the text. */
 static struct string find_placeholder(const char *text)
 {
     const char *begin = strstr(text, OPENING);
     const char *end = begin != NULL ? strchr(begin, '}') : NULL;
 
-    return end != NULL ? (struct string){begin, (size_t)(end + 1 - begin)} : STRING_NULL;
+    if (end != NULL) {
+        return (struct string){begin, (size_t)(end + 1 - begin)};
+    }
+    while (begin != NULL && !begins_with_provider(begin + strlen(OPENING))) {
+        begin = strstr(begin + 1, OPENING);
+    }
+    return string_of(begin);
 }
 
 bool placeholders_occur(const char *value)
@@ -242,27 +283,45 @@ bool placeholders_occur(const char *value)
     return find_placeholder(value).data != NULL;
 }
 
-/* Puts the filled-in `text` into the filler's value. Returns NULL, or the first problem. */
+/* Puts the filled-in `text` into the filler's value. Returns NULL, or its first problems. */
 static const char *fill_value(struct filler *filler, const char *text)
 {
+    const char *problems = NULL;
+    int count = 0;
+
     buffer_clear(&filler->value);
-    for (struct string found = find_placeholder(text); found.data != NULL; found = find_placeholder(text)) {
+    for (struct string found = find_placeholder(text); found.data != NULL && count < PROBLEMS_MAX;
+         found = find_placeholder(text)) {
         const struct arena_mark mark = arena_mark(filler->arena);
 
         buffer_append(&filler->value, text, (size_t)(found.data - text));
         const char *problem = fill_placeholder(filler, found);
 
-        if (problem != NULL) {
-            return problem;
+        if (problem == NULL) {
+            arena_rewind(filler->arena, &mark);
+        } else if (count++ == 0) {
+            problems = problem;
+        } else if (strstr(problems, problem) == NULL) {
+            problems = arena_format(filler->arena, "%s; %s", problems, problem).data;
         }
-        arena_rewind(filler->arena, &mark);
         if (filler->total + filler->value.size > PLACEHOLDERS_BYTES_MAX) {
             return "the placeholders of all settings give more than 8 MiB";
         }
         text = found.data + found.size;
     }
     buffer_append(&filler->value, text, strlen(text));
-    return NULL;
+    return problems;
+}
+
+/* Messages about a file quote its path, which would print a key that was filled in by mistake. */
+static const char *check_location(const char *name, struct bytes value)
+{
+    const char *last = strrchr(name, '.');
+
+    return last != NULL && strcmp(last, ".location") == 0 && value.size > 0 &&
+                   memchr(value.data, '\n', value.size) != NULL
+               ? "the placeholder gives a file's contents, but this setting takes its path"
+               : NULL;
 }
 
 static bool is_overridden(const struct filler *filler, size_t index)
@@ -289,9 +348,10 @@ void placeholders_fill(struct config_setting *settings, size_t count, const stru
         }
         setting->written = setting->value;
         setting->problem = fill_value(&filler, setting->written);
-        if (setting->problem == NULL) {
-            const struct bytes value = buffer_bytes(&filler.value);
+        const struct bytes value = buffer_bytes(&filler.value);
 
+        setting->problem = setting->problem != NULL ? setting->problem : check_location(setting->name, value);
+        if (setting->problem == NULL) {
             setting->value = arena_copy_string(arena, (struct string){(const char *)value.data, value.size}).data;
             filler.total += value.size;
         }

@@ -6,7 +6,8 @@
  *     ${$}                     a dollar sign, for a value that contains "${" itself
  *
  * These three providers need no declaration. config.providers.NAME.class gives one of them another name. Any other text
- * from "${" to the next "}" is an error, so a placeholder never becomes a value. A result is not scanned again.
+ * from "${" to the next "}" is an error, and so is a provider's placeholder without its "}". A placeholder thus never
+ * becomes a value. A result is not scanned again.
  *
  * Call this only for the process's own files, variables and options. Filling in a value from the network would let its
  * sender read this machine's secrets. */

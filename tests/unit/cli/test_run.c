@@ -170,6 +170,7 @@ static void passwords_come_from_files(void **state)
         {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.username=al", 1, "sasl.password is not set"},
         {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.mechanism=GSSAPI", 1, "\"GSSAPI\" is not PLAIN, SCRAM"},
         {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.jaas.config=x", 1, "sasl.jaas.config: the text must"},
+        {"user ls -b h:1 -X security.protocol=${$}a", 1, "\"${$}a\" is not PLAINTEXT"},
         {"user ls -b h:1 -X security.protocol=sasl", 1, "is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"},
         {"version -X @login", 0, "login contains a password and is accessible to other users: chmod 600 login"},
     };

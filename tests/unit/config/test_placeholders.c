@@ -17,7 +17,7 @@
 #define NODE "node.id=1\ncontroller.quorum.voters=1@c:9093\n"
 
 static const char *const variables[] = {"SHOP_PASSWORD_2=other", ("SHOP_PASSWORD=" SECRET), "EMPTY=",
-                                        "NESTED=${env:EMPTY}", "COUNT=6", NULL};
+                                        "NESTED=${env:EMPTY}", "COUNT=6", "PEM=MIGH\nAg==\n", NULL};
 
 struct fixture {
     struct arena arena;
@@ -118,7 +118,11 @@ static void no_other_placeholder_becomes_a_value(void **state)
     static const char *const cases[][2] = {
         {"${env:MISSING}", "cannot fill in ${env:MISSING}: the variable is not set"},
         {"${env:SHOP}", "the variable is not set"},
-        {"${env:MISSING:-fallback}", "without a default value"},
+        {"${env:MISSING:-" SECRET "}", "cannot fill in ${env:MISSING:...}: the form is ${env:NAME}, without a default"},
+        {"${file:/secrets.properties:bank:-" SECRET "}", "the file has no such key"},
+        {"a=\"${env:A\" b=\"" SECRET "\" c=\"${env:COUNT}\"", "lacks its closing brace"},
+        {"${open ${env:SHOP_PASSWORD", "lacks its closing brace"},
+        {"${env:A} ${env:COUNT} ${env:B}", "${env:A}: the variable is not set; cannot fill in ${env:B}"},
         {"${file:/absent:shop}", "cannot read the file: no such file"},
         {"${file:/secrets.properties:bank}", "the file has no such key"},
         {"${file:/broken.properties:a}", "line 2: the key is empty"},
@@ -158,7 +162,7 @@ static void a_declared_class_decides_what_a_name_means(void **state)
 
 static void an_escaped_value_is_read_back(void **state)
 {
-    static const char *const values[] = {"plain", "${env:COUNT}", "$${a}${", "${$}", "}${"};
+    static const char *const values[] = {"plain", "${env:COUNT}", "$${a}${", "${$}", "}${", "${env:open"};
     struct fixture *fixture = *state;
 
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
@@ -252,11 +256,33 @@ static void a_server_names_each_setting_that_it_cannot_fill_in(void **state)
     assert_null(strstr(problems, SECRET));
 }
 
+static void a_server_prints_no_key_that_is_in_the_wrong_place(void **state)
+{
+    const char *problems = read_node(*state, NODE "ssl.keystore.location=${env:PEM}\n"
+                                                  "ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIGHAg+A/1==\n", NULL);
+
+    assert_non_null(strstr(problems, "line 3: ssl.keystore.location: the placeholder gives a file's contents"));
+    assert_non_null(strstr(problems, "line 5: this line is no setting"));
+    assert_null(strstr(problems, "MIGH"));
+}
+
+static void a_placeholder_that_fails_causes_no_further_problem(void **state)
+{
+    const char *file = NODE "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n"
+                            "listener.name.controller.sasl.jaas.config=${env:MISSING}\n";
+
+    assert_string_equal(read_node(*state, file, NULL),
+                        "f: line 4: listener.name.controller.sasl.jaas.config: cannot fill in ${env:MISSING}: the "
+                        "variable is not set\n");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_server_prints_no_key_that_is_in_the_wrong_place),
+        TEST(a_placeholder_that_fails_causes_no_further_problem),
         TEST(each_provider_gives_its_value),
         TEST(no_other_placeholder_becomes_a_value),
         TEST(a_declared_class_decides_what_a_name_means),
