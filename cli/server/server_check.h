@@ -5,9 +5,9 @@
 
 #include "cli/server/server_roles.h"
 
-/* Adds every problem to those of `all`, and sets the addresses of `roles`. `machine` gives the disk, `open_keys` and
- * the machine's facts; without a disk there is no I/O. If `listing` is not NULL, each valid role's effective settings
- * are appended to it. Returns whether `all` has no problem. */
+/* Adds every problem to those of `all`, and sets the addresses of `roles` and what the controller takes from its node.
+ * `machine` gives the disk, `open_keys` and the machine's facts; without a disk there is no I/O. If `listing` is not
+ * NULL, each valid role's effective settings are appended to it. Returns whether `all` has no problem. */
 MUST_USE bool server_roles_check(struct server_settings *all, struct server_roles *roles, struct config_inputs machine,
                                  struct buffer *listing);
 

@@ -17,7 +17,13 @@ static const char *path_of(const char *options, struct arena *arena)
     for (const char *at = options; at != NULL && (at = strstr(at, JAAS_OPTION)) != NULL; path = at) {
         at += strlen(JAAS_OPTION);
     }
-    return path != NULL ? arena_copy_string(arena, (struct string){path, strcspn(path, " \t\r\n")}).data : NULL;
+    if (path == NULL) {
+        return NULL;
+    }
+    /* Java takes a URL too, and a second "=" excludes its other files. */
+    path += strspn(path, "=\"'");
+    path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
+    return arena_copy_string(arena, (struct string){path, strcspn(path, " \t\r\n\"'")}).data;
 }
 
 /* The setting that a section supplies; NULL if the section is another program's. */

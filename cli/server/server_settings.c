@@ -2,6 +2,7 @@
 #include "cli/server/server_settings.h"
 
 #include "cli/text/text_file.h"
+#include "common/base/encoding.h"
 #include "common/base/endian.h"
 #include "common/base/hash.h"
 #include "common/config/controller_config.h"
@@ -153,11 +154,20 @@ const char *server_cluster_id_of(const char *text, char id[UUID_TEXT_SIZE + 1])
     return uuid_format(uuid, id);
 }
 
+/* Characters outside ASCII are escaped too, or the programs would warn of their encoding. */
 static void write_escaped(const char *text, const char *special, struct buffer *out)
 {
-    for (; *text != '\0'; text++) {
-        if ((unsigned char)*text <= ' ' || strchr(special, *text) != NULL) {
-            buffer_append_format(out, "\\u%04x", (unsigned)*text);
+    for (size_t size = 0, left = strlen(text); left > 0; text += size, left -= size) {
+        const uint8_t *at = (const uint8_t *)text;
+
+        size = utf8_sequence(at, left);
+        size += size == 0;
+        const uint32_t code = utf8_decode(at, size);
+
+        if (code > 0xffff) {
+            buffer_append_format(out, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10), 0xdc00 + (code & 0x3ff));
+        } else if (size > 1 || code <= ' ' || strchr(special, *text) != NULL) {
+            buffer_append_format(out, "\\u%04x", code);
         } else {
             buffer_append(out, text, 1);
         }

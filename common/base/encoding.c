@@ -44,6 +44,16 @@ size_t utf8_sequence(const uint8_t *at, size_t left)
     return 0;
 }
 
+uint32_t utf8_decode(const uint8_t *at, size_t size)
+{
+    uint32_t code = size > 1 ? at[0] & (0x7fU >> size) : at[0];
+
+    for (size_t i = 1; i < size; i++) {
+        code = code << 6 | (at[i] & 0x3fU);
+    }
+    return code;
+}
+
 size_t utf8_encode(uint32_t code, char to[4])
 {
     static const uint8_t leads[] = {0, 0, 0xc0, 0xe0, 0xf0};

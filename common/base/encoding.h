@@ -20,6 +20,8 @@ bool utf8_valid(struct bytes text);
 bool utf8_is_plain_text(struct bytes bytes);
 /* The control character that a sequence of `size` bytes is; -1 if it is none. */
 int utf8_control(const uint8_t *at, size_t size);
+/* The code point of a well-formed sequence of `size` bytes. */
+uint32_t utf8_decode(const uint8_t *at, size_t size);
 /* Writes a code point (below 0x110000) as UTF-8; returns how many bytes. */
 size_t utf8_encode(uint32_t code, char to[4]);
 

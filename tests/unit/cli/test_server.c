@@ -255,6 +255,48 @@ static void a_password_reaches_the_program_unchanged(void **state)
     assert_string_equal(properties_get(&properties, STRING("ssl.keystore.password"))->value.data, "${$}{env:PATH}");
 }
 
+static void text_outside_ascii_reaches_the_program_without_a_warning(void **state)
+{
+    struct fixture *fixture = *state;
+    struct properties properties;
+    struct buffer text = {};
+
+    assert_true(DIVIDE(true, "KAFKA_BROKER_RACK=ü€😀"));
+    server_settings_write(&fixture->roles.settings[SERVER_NODE], &text);
+    assert_int_equal(properties_parse(buffer_bytes(&text), &fixture->arena, &properties, &fixture->problem), STATUS_OK);
+    buffer_deinit(&text);
+    assert_string_equal(properties_get(&properties, STRING("broker.rack"))->value.data, "ü€😀");
+    assert_null(properties_warning(&properties, "f", &fixture->arena));
+    assert_false(DIVIDE(true, "KAFKA_BROKER_RACK=\xfc"));
+    assert_problem(state, "KAFKA_BROKER_RACK: broker.rack: the value is not UTF-8 text");
+}
+
+static void the_jaas_file_may_be_named_in_each_of_javas_ways(void **state)
+{
+    const char *options[] = {"KAFKA_OPTS=-Djava.security.auth.login.config==/jaas",
+                             "KAFKA_OPTS=-Djava.security.auth.login.config=file:/jaas -Xmx1g",
+                             "KAFKA_OPTS=-Djava.security.auth.login.config=\"/jaas\""};
+
+    for (size_t i = 0; i < ARRAY_COUNT(options); i++) {
+        assert_true(DIVIDE(true, options[i]));
+    }
+}
+
+static void a_controller_serves_https_if_its_node_does(void **state)
+{
+    const char *listeners = "KAFKA_LISTENERS=OUT://:9092,CONTROLLER://localhost:9093";
+    const char *protocols = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=OUT:SSL,CONTROLLER:PLAINTEXT";
+    const char *key = "KAFKA_LISTENER_NAME_OUT_SSL_KEYSTORE_LOCATION=/k.p12";
+
+    assert_true(DIVIDE(true, listeners, protocols, key));
+    assert_setting(state, SERVER_CONTROLLER, "http.ssl.enable", "true");
+    assert_setting(state, SERVER_CONTROLLER, "listener.name.http.ssl.keystore.location", "/k.p12");
+    assert_true(DIVIDE(true, listeners, protocols, key, "KAFKA_HTTP_SSL_ENABLE=false"));
+    assert_setting(state, SERVER_CONTROLLER, "http.ssl.enable", "false");
+    assert_true(DIVIDE(false, listeners, protocols, key));
+    assert_setting(state, SERVER_CONTROLLER, "http.ssl.enable", "(none)");
+}
+
 static void one_run_names_every_problem_once(void **state)
 {
     const struct fixture *fixture = *state;
@@ -423,6 +465,9 @@ int main(void)
         TEST(commands_in_a_container_get_a_listener_that_they_can_use),
         TEST(variables_become_keys),
         TEST(a_password_reaches_the_program_unchanged),
+        TEST(text_outside_ascii_reaches_the_program_without_a_warning),
+        TEST(the_jaas_file_may_be_named_in_each_of_javas_ways),
+        TEST(a_controller_serves_https_if_its_node_does),
         TEST(mistakes_and_missing_security_are_refused),
         TEST(one_run_names_every_problem_once),
         TEST(a_jaas_file_without_effect_is_reported),
