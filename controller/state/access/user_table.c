@@ -157,16 +157,13 @@ static const struct change *find_change(const struct alteration *alteration, con
     return NULL;
 }
 
-static bool has_pair(const struct image *image, struct string user)
+/* The changed credential may have any form, because earlier releases let Kafka's tools replace one half of a pair. */
+static bool ends_pair(const struct image *image, const struct change *change, int8_t other)
 {
-    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512; mechanism++) {
-        const struct credential_image *credential = image_credential(image, user, mechanism);
+    const struct credential_image *half = image_credential(image, change->name, other);
 
-        if (credential == NULL || !scram_pair_matches(credential->salt, credential->iterations)) {
-            return false;
-        }
-    }
-    return true;
+    return half != NULL && scram_pair_matches(half->salt, half->iterations) &&
+           image_credential(image, change->name, change->mechanism) != NULL;
 }
 
 /* Credentials that were made from one password end together: a request that replaces or deletes only one of them
@@ -179,7 +176,7 @@ static void add_deletions_of_pairs(struct alteration *alteration)
         const struct change *change = &alteration->changes[i];
         const int8_t other = change->mechanism == SASL_SCRAM_SHA_256 ? SASL_SCRAM_SHA_512 : SASL_SCRAM_SHA_256;
 
-        if (change->result->error_code == ERROR_NONE && has_pair(alteration->decision->image, change->name) &&
+        if (change->result->error_code == ERROR_NONE && ends_pair(alteration->decision->image, change, other) &&
             find_change(alteration, change, other) == NULL) {
             add_change(alteration, change->name, other, NULL);
         }

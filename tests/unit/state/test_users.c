@@ -186,6 +186,20 @@ static void credentials_of_one_password_end_together(void **state)
     }
 }
 
+/* Until 0.8.0, a change through Kafka's tools left the other half of a pair. */
+static void the_half_that_an_earlier_change_has_left_ends_with_the_next(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct wish half = {"a", SASL_SCRAM_SHA_256, 4096};
+    struct alter_user_scram_credentials_response response;
+
+    alter_salted(fixture, &half, 1, bytes_of(OUR_SALT, sizeof(OUR_SALT)), &response);
+    commit(fixture);
+    assert_int_equal(commit_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), 2);
+    assert_int_equal(commit_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), 1);
+    assert_null(image_credential(fixture->image, STRING("a"), SASL_SCRAM_SHA_256));
+}
+
 static void credentials_of_kafkas_tools_are_independent(void **state)
 {
     static const uint8_t long_salt[64] = {0xfe};
@@ -210,6 +224,8 @@ int run_user_tests(void)
         cmocka_unit_test_setup_teardown(passwords_come_and_go, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(what_is_not_acceptable_is_refused, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(credentials_of_one_password_end_together, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_half_that_an_earlier_change_has_left_ends_with_the_next, fixture_setup,
+                                        fixture_teardown),
         cmocka_unit_test_setup_teardown(credentials_of_kafkas_tools_are_independent, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_user_changes_as_a_whole, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_repeated_change_is_found_after_another_mechanism,
