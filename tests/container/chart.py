@@ -164,6 +164,9 @@ def refuses_values_that_cannot_work():
                          ({"nodes": {"zones": overlapping}}, "overlap"),
                          (zones(**{"a.b": 100, "a-b": 200}), "share the StatefulSet"),
                          ({"restore": {"finished": True}}, "restore.name"),
+                         (AUTH | {"restore": {"name": "one"}}, "set auth.acls"),
+                         (AUTH | {"metrics": {"podMonitor": {"enabled": True}},
+                                  "extraEnv": [{"name": "KAFKA_HTTP_METRICS_PASSWORD", "value": "x"}]}, "basicAuth"),
                          ({"mirror": {"links": {}}}, "links"),
                          ({"store": {"url": "s3://a", "claim": "b"}}, "two stores"),
                          ({"store": {"secret": "keys"}}, "need store.url"),
@@ -517,6 +520,10 @@ def turns_acls_on_for_a_new_release_only():
     assert has_acls(AUTH)
     assert not has_acls({})
     assert has_acls(AUTH)
+    release.uninstall()
+    release.kubectl("delete", "configmap", "kafka-volumes")  # As with claims that were provisioned by hand.
+    release.refuses(AUTH, "set auth.acls")
+    assert has_acls(with_acls(True))
 
 
 def refuses_acls_that_a_rendering_without_the_cluster_has_assumed():

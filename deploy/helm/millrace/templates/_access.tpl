@@ -19,8 +19,10 @@ what it has, and a new one gets ACLs. Argo CD renders without the cluster, so a 
 {{- $existing := include "millrace.existing" . | fromJson }}
 {{- $running := "" }}
 {{- range $existing.sets }}{{ with .live }}{{ $running = print $running (toJson .spec.template.spec) }}{{ end }}{{ end }}
-{{- if not $existing.sets }}assumed
-{{- else if not $running }}{{ if eq ($existing.record.acls | default "") "true" }}true{{ end }}
+{{- if and (not $running) (not $existing.record.acls) (or $existing.sets (.Values.restore | default dict).name) }}
+{{- fail "set auth.acls to true or false: the chart cannot tell whether the cluster that these volumes or this restore continue had ACLs" }}
+{{- else if not $existing.sets }}assumed
+{{- else if not $running }}{{ if eq $existing.record.acls "true" }}true{{ end }}
 {{- else if or (contains "Authorizer\"" $running) (not (contains "\"/etc/millrace/auth\"" $running)) }}true
 {{- end }}
 {{- end }}
@@ -31,6 +33,11 @@ what it has, and a new one gets ACLs. Argo CD renders without the cluster, so a 
 {{- define "millrace.metricsSecret" -}}
 {{- $monitor := (.Values.metrics | default dict).podMonitor | default dict }}
 {{- if and $monitor.enabled (or .Values.auth.secret .Values.tls.secret) (not ($monitor.endpoint | default dict).basicAuth) }}
+{{- range .Values.extraEnv }}
+{{- if hasSuffix "_HTTP_METRICS_PASSWORD" .name }}
+{{- fail (printf "with %s in extraEnv, metrics.podMonitor.endpoint.basicAuth must name the same password" .name) }}
+{{- end }}
+{{- end }}
 {{- include "millrace.name" . }}-metrics
 {{- end }}
 {{- end }}
