@@ -120,7 +120,7 @@ class Undelete(LoadedCluster):
         expect(f'a warning in {done.stderr!r}', (0, False), (done.returncode, 'warning' in done.stderr))
         done = self.attempt('topic', 'undelete', 'invoices')
         expect(f'the notes {done.stderr!r}', (0, False, True),
-               (done.returncode, 'warning' in done.stderr, 'copies were written' in done.stderr))
+               (done.returncode, 'warning' in done.stderr, 'backups were written' in done.stderr))
         await_equal('the records', records, lambda: self.records('invoices'))
         self.run('topic', 'delete', 'invoices', '--purge', '--yes')
 
