@@ -157,7 +157,7 @@ static const struct change *find_change(const struct alteration *alteration, con
     return NULL;
 }
 
-/* The changed credential may have any form, because earlier releases let Kafka's tools replace one half of a pair. */
+/* The changed credential may have any form, because under 0.8.0 Kafka's tools replaced one half of a pair. */
 static bool ends_pair(const struct image *image, const struct change *change, int8_t other)
 {
     const struct credential_image *half = image_credential(image, change->name, other);
