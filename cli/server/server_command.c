@@ -218,7 +218,7 @@ static int run(const struct cli *cli, struct arena *arena, struct buffer *listin
     }
     add_environment(&settings, &environment);
     add_flags(&settings, &cli->arguments);
-    placeholders_fill(settings.items, settings.count, &sources, arena);
+    server_settings_fill(&settings, &sources);
     if (container) {
         server_volume_choose(&settings, &environment);
     }

@@ -107,6 +107,14 @@ void server_settings_set(struct server_settings *settings, struct string key, st
     }
 }
 
+void server_settings_fill(struct server_settings *settings, const struct placeholder_sources *sources)
+{
+    placeholders_fill(settings->items, settings->count, sources, settings->arena);
+    for (struct config_setting *item = settings->items; item < settings->items + settings->count; item++) {
+        item->value = arena_copy_string(settings->arena, config_trim(string_of(item->value))).data;
+    }
+}
+
 void server_settings_unset(struct server_settings *settings, const char *key)
 {
     struct config_setting *item = find(settings, string_of(key));

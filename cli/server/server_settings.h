@@ -5,6 +5,7 @@
 #include "common/base/buffer.h"
 #include "common/base/uuid.h"
 #include "common/config/config.h"
+#include "common/config/placeholders.h"
 
 /* Each key occurs once. A zeroed list with an arena is empty, and nothing but the arena has to be freed. */
 struct server_settings {
@@ -26,6 +27,8 @@ void server_settings_give(struct server_settings *settings, struct config_settin
 /* The same for a value that the launcher has derived. Both texts are copied. An equal value keeps its source, and
  * a setting whose placeholder has failed stays, so that the check reports it. */
 void server_settings_set(struct server_settings *settings, struct string key, struct string value);
+/* Fills in the placeholders, and drops the white space around each value, as the programs do. */
+void server_settings_fill(struct server_settings *settings, const struct placeholder_sources *sources);
 /* Does nothing if the key is not set. The other items keep their order. */
 void server_settings_unset(struct server_settings *settings, const char *key);
 /* Adds a line to the notes, which report where the launcher deviates from its input or sees a risk. */

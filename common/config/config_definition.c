@@ -77,7 +77,7 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f';
 }
 
-static struct string trim(struct string text)
+struct string config_trim(struct string text)
 {
     while (text.size > 0 && is_blank(text.data[0])) {
         text.data++;
@@ -126,7 +126,7 @@ static enum status parse_integer(const struct config_definition *definition, str
                                  struct config_problem *problem)
 {
     const size_t digits = read_integer(text, integer);
-    const struct string suffix = trim((struct string){text.data + digits, text.size - digits});
+    const struct string suffix = config_trim((struct string){text.data + digits, text.size - digits});
 
     if (digits > 0 && suffix.size > 0) {
         if (definition->unit == CONFIG_UNIT_NONE) {
@@ -232,7 +232,7 @@ static enum status parse_list(const struct config_definition *definition, struct
     for (size_t i = 0; i < count; i++) {
         const char *comma = memchr(text.data, ',', text.size);
         const size_t size = comma != NULL ? (size_t)(comma - text.data) : text.size;
-        const struct string item = trim((struct string){text.data, size});
+        const struct string item = config_trim((struct string){text.data, size});
 
         if (item.size == 0) {
             return config_invalid(problem, "%s: an item of the list is empty", definition->name);
@@ -315,7 +315,7 @@ enum status config_value_parse(const struct config_definition *definition, struc
     if (arena->limit - arena->total < 4 * text.size + VALUE_ARENA_NEED) {
         return config_invalid(problem, "%s: out of memory", definition->name);
     }
-    text = trim(text);
+    text = config_trim(text);
     status = parse_typed(definition, text, arena, value, problem);
     if (status == STATUS_OK && definition->check != NULL) {
         status = definition->check(value, arena, &reason);

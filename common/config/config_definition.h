@@ -116,6 +116,9 @@ MUST_USE enum status config_value_parse(const struct config_definition *definiti
                                         struct arena *arena, struct config_value *value,
                                         struct config_problem *problem);
 
+/* `text` without the white space around it, which is no part of any value. */
+struct string config_trim(struct string text);
+
 /* Whether `item` is one of the items of a list value. */
 bool config_value_has(const struct config_value *list, struct string item);
 

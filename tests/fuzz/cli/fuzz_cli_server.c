@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     server_settings_add_environment(&all, &environment, &unknown);
     server_jaas_add(&all, &environment);
-    placeholders_fill(all.items, all.count, &sources, &arena);
+    server_settings_fill(&all, &sources);
     if (container) {
         server_volume_choose(&all, &environment);
     }

@@ -101,7 +101,7 @@ static bool divide(struct fixture *fixture, bool container, const char **variabl
 
     server_settings_add_environment(&all, &environment, &fixture->unknown);
     server_jaas_add(&all, &environment);
-    placeholders_fill(all.items, all.count, &sources, all.arena);
+    server_settings_fill(&all, &sources);
     if (container) {
         server_volume_choose(&all, &environment);
     }
@@ -220,6 +220,8 @@ static void two_roles_share_no_port_file_or_directory(void **state)
     assert_true(DIVIDE(true, "KAFKA_HTTP_PORT=0", "KAFKA_METADATA_LOG_DIR=/m"));
     assert_setting(state, SERVER_CONTROLLER, "http.port", "0");
     assert_setting(state, SERVER_CONTROLLER, "metadata.log.dir", "/m");
+    assert_true(DIVIDE(false, "KAFKA_LOG_DIRS=/d", "KAFKA_METADATA_LOG_DIR=${env:PLACE}", "PLACE=/d \t"));
+    assert_setting(state, SERVER_CONTROLLER, "metadata.log.dir", "/d/controller");
 }
 
 static void variables_become_keys(void **state)
@@ -251,7 +253,7 @@ static void a_password_reaches_the_program_unchanged(void **state)
     assert_int_equal(properties_parse(buffer_bytes(&text), &fixture->arena, &properties, &fixture->problem), STATUS_OK);
     buffer_deinit(&text);
     assert_int_equal(properties.count, fixture->roles.settings[SERVER_NODE].count);
-    assert_string_equal(properties_get(&properties, STRING("ssl.key.password"))->value.data, " se\\cret${$}{x} ");
+    assert_string_equal(properties_get(&properties, STRING("ssl.key.password"))->value.data, "se\\cret${$}{x}");
     assert_string_equal(properties_get(&properties, STRING("ssl.keystore.password"))->value.data, "${$}{env:PATH}");
 }
 
