@@ -236,12 +236,14 @@ static const struct config_definition PROTOCOL_VERSION = {
 
 /* What was set for `resource`, the node or all, of Kafka's settings that have no counterpart here, and of the
  * controllers' settings if a node describes them. The former are sensitive, as in Kafka: nothing says whether a key
- * that we do not define holds a secret. */
+ * that we do not define holds a secret. No plugin uses internal.*, where the Helm chart keeps its marks. */
 static void add_foreign_rows(const struct description *description, struct string resource,
                              enum topic_config_source source)
 {
     static const struct config_definition foreign = {
         .name = "", .type = CONFIG_TYPE_PASSWORD, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect in Millrace."};
+    static const struct config_definition internal = {
+        .name = "", .type = CONFIG_TYPE_STRING, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect in Millrace."};
     const struct image *image = description->options->image;
     const size_t count = image_config_count(image, CONFIG_BROKER, resource);
 
@@ -258,8 +260,9 @@ static void add_foreign_rows(const struct description *description, struct strin
 
         if (!weaker && (of_controllers != NULL || node_config_is_idle(config.name)) &&
             wanted(description, config.name)) {
-            const struct config_definition *idle =
-                string_is(config.name, PROTOCOL_VERSION.name) ? &PROTOCOL_VERSION : &foreign;
+            const struct config_definition *idle = string_is(config.name, PROTOCOL_VERSION.name) ? &PROTOCOL_VERSION
+                                                   : string_starts_with(config.name, STRING("internal.")) ? &internal
+                                                                                                          : &foreign;
 
             row = add_row(description, of_controllers != NULL ? of_controllers : idle);
             row->name = config.name;

@@ -609,6 +609,9 @@ static void what_only_kafka_has_is_kept_and_sensitive(void **state)
     assert_int_equal(alter(fixture, CONFIG_BROKER, "", "inter.broker.protocol.version", SET, "3.9"), ERROR_NONE);
     config = describe(fixture, CONFIG_BROKER, "1", "inter.broker.protocol.version", -1).results[0].configs;
     assert_true(string_is(config->value, "3.9"));
+    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "internal.helm.drained.4", SET, "pods"), ERROR_NONE);
+    config = describe(fixture, CONFIG_BROKER, "1", "internal.helm.drained.4", -1).results[0].configs;
+    assert_true(string_is(config->value, "pods"));
     /* With the reason, as in a file. */
     assert_int_equal(alter(fixture, CONFIG_BROKER, "", "principal.builder.class", SET, "x"), ERROR_INVALID_CONFIG);
 }
