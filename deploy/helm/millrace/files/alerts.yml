@@ -611,7 +611,7 @@ groups:
           problem: replica_repairing
         annotations:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.instance }}: A damaged replica is being copied again from the leader.'
-          description: 'wait for the copy, and check the disk'
+          description: 'wait for the repair, and check the disk'
           runbook: 'damage.md'
       - alert: MillraceRemoteUnreadable
         expr: '(max without (name, severity) (millrace_problem{name="remote_unreadable", severity="unhealthy"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
