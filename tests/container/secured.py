@@ -201,9 +201,9 @@ def controller_with_an_open_listener():
     client = as_member("SASL_SSL", f"ssl.ca.location={keys}/tls.crt")
     Process(host, "server", variables).wait_until_ready()
     fill(*client)
-    for address, tls in ((NODE_HTTP, True), (CONTROLLER_HTTP, False)):
-        wait_for_names(address, tls, ("prometheus", METRICS_PASSWORD))
-        status, text = http_ask(address, tls, "/metrics")
+    for address in (NODE_HTTP, CONTROLLER_HTTP):
+        wait_for_names(address, True, ("prometheus", METRICS_PASSWORD))
+        status, text = http_ask(address, True, "/metrics")
         assert status == 401 and TOPIC not in text
     described = host.millrace(*client, "config", "get", "node", "1", "--all").stdout
     assert re.search(r"http\.authentication +\w+ +basic", described) and re.search(
