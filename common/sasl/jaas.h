@@ -23,10 +23,10 @@ struct jaas {
     bool scram;  /* ScramLoginModule */
     bool bearer; /* OAuthBearerLoginModule, which names no users; if neither, PlainLoginModule */
     bool delegated; /* tokenauth=true */
+    bool ignores_users; /* a ScramLoginModule has user_NAME options */
     struct string truststore; /* OAuthBearerLoginModule's ssl.truststore.location; null if not given */
     struct string username; /* null if not given */
     struct string password;
-    bool ignores_users; /* a ScramLoginModule has user_NAME options */
     struct jaas_user *users;
     size_t user_count;
 };
