@@ -4,6 +4,7 @@
 #include "common/base/integers.h"
 #include "common/config/token_keys.h"
 #include "common/env/env.h"
+#include "common/metadata/logins.h"
 #include "common/metadata/tokens.h"
 #include "common/sasl/membership.h"
 #include "common/sasl/token.h"
@@ -116,12 +117,6 @@ static int16_t check_principals(const struct create_delegation_token_request *re
     return valid && bytes <= TOKEN_RENEWER_BYTES_MAX ? ERROR_NONE : ERROR_INVALID_REQUEST;
 }
 
-static bool is_user(const struct image *image, struct string name)
-{
-    return image_credential(image, name, SASL_SCRAM_SHA_256) != NULL ||
-           image_credential(image, name, SASL_SCRAM_SHA_512) != NULL;
-}
-
 static bool has_room(const struct decision *decision, struct string owner)
 {
     size_t all = 0;
@@ -191,7 +186,7 @@ void token_table_create(const struct decision *decision, struct string requester
     struct delegation_token_record token = {.owner = requester, .requester = requester};
 
     create_delegation_token_response_init(response);
-    if (by_credential && !is_user(decision->image, token_principal_name(requester))) {
+    if (by_credential && !image_has_user(decision->image, token_principal_name(requester))) {
         response->error_code = ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     } else {
         response->error_code = check_principals(request);

@@ -2,6 +2,7 @@
  * applications depend. Each gap is a notice, because two clusters may differ in these on purpose. */
 #include "common/acl/groups.h"
 #include "common/config/cluster/topic_config.h"
+#include "common/metadata/logins.h"
 #include "common/metadata/quotas.h"
 #include "common/wire/error.h"
 #include "storage-node/mirror/agent/round.h"
@@ -14,8 +15,7 @@
 
 static void report_missing_user(struct round *round, struct string name)
 {
-    if (image_credential(round->image, name, SASL_SCRAM_SHA_256) == NULL &&
-        image_credential(round->image, name, SASL_SCRAM_SHA_512) == NULL) {
+    if (!image_has_user(round->image, name)) {
         findings_add(&round->findings, FINDING_NOTICE, "user_missing", name,
                      "the source knows this user, and passwords cannot be mirrored; if it uses one, create it here");
     }
