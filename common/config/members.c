@@ -19,6 +19,16 @@ static bool may_carry_replication(const struct config *config, struct string nam
     return chosen.data == NULL || string_equal(name, chosen);
 }
 
+bool members_log_in_on(const struct config *config, const struct config_listener *listeners, size_t count, size_t index)
+{
+    struct string chosen = is_controller(config) ? listeners[index].name : node_config_inter_broker(config);
+
+    for (size_t i = 0; i < count && chosen.data == NULL; i++) {
+        chosen = string_is(listeners[i].name, "PLAINTEXT") ? listeners[i].name : chosen;
+    }
+    return string_equal(listeners[index].name, chosen.data != NULL ? chosen : listeners[0].name);
+}
+
 struct acl_settings members_acl_settings(const struct config *config)
 {
     return (struct acl_settings){.super_users = string_of(config_string(config, "super.users")),

@@ -13,6 +13,10 @@ struct acl_settings members_acl_settings(const struct config *config);
  * borrows `config` and `user`. */
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
                                       struct string user);
+/* Whether this server logs in to the others with the JAAS text of `listeners[index]`. For a node, that is the listener
+ * of inter.broker.listener.name, or else PLAINTEXT, or else the first (storage-node/peer/peer_endpoint.h). */
+bool members_log_in_on(const struct config *config, const struct config_listener *listeners, size_t count,
+                       size_t index);
 /* NULL if the listener can tell members from clients; else a static clause that says who passes for a member and
  * what to change. */
 const char *members_weakness(const struct membership *membership, enum security_protocol protocol);

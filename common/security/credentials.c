@@ -76,7 +76,7 @@ static bool is_members_identity(const struct credentials *credentials, const str
                 identities_equal(identity, credentials_to_controllers(credentials));
 
     for (size_t i = 0; i < count && !used; i++) {
-        used = members_of_listener(config, &listeners[i], STRING_NULL).serves_members &&
+        used = members_log_in_on(config, listeners, count, i) &&
                identities_equal(identity, credentials_identity(credentials, listeners[i].name));
     }
     return used;

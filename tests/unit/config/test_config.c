@@ -353,7 +353,7 @@ static bool clients_listener_has_member(struct fixture *fixture, const char *pro
     static const uint8_t secret[SASL_SECRET_SIZE] = {1};
     char file[1000];
 
-    (void)snprintf(file, sizeof(file), NODE_FILE "listeners=A://:9092,B://:9093\ninter.broker.listener.name=A\n"
+    (void)snprintf(file, sizeof(file), NODE_FILE "listeners=A://:9092,B://:9093\n"
                    "listener.security.protocol.map=B:SASL_PLAINTEXT,%s\n%s", protocols, settings);
     assert_node(fixture, file);
     struct credentials *logins = credentials_create(fixture->config, secret);
@@ -377,6 +377,10 @@ static void only_a_user_that_servers_log_in_as_is_a_member(void **state)
     assert_false(clients_listener_has_member(*state, open, LOGIN_OF_B("username=unused password=unused")));
     assert_false(clients_listener_has_member(*state, closed, GENERAL_LOGIN LOGIN_OF_B("username=node password=x")));
     assert_true(clients_listener_has_member(*state, closed, GENERAL_LOGIN));
+    assert_true(clients_listener_has_member(*state, open, GENERAL_LOGIN "inter.broker.listener.name=B\n"));
+    assert_false(clients_listener_has_member(*state, open, GENERAL_LOGIN "inter.broker.listener.name=A\n"));
+    assert_false(clients_listener_has_member(*state, "PLAINTEXT:PLAINTEXT,A:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                                             GENERAL_LOGIN "listeners=A://:9092,B://:9093,PLAINTEXT://:9094\n"));
     assert_true(clients_listener_has_member(*state, "A:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", GENERAL_LOGIN));
     assert_true(clients_listener_has_member(*state, open, GENERAL_LOGIN "cluster.members=User:node\n"));
 }
