@@ -6,6 +6,7 @@
 #include "common/config/server_config.h"
 #include "common/config/setting.h"
 
+#define PLAIN_USERS_BYTES 30000
 #define JAAS_KEY "sasl.jaas.config"
 
 /* The prefixed keys, by mechanism. */
@@ -67,6 +68,30 @@ enum status sasl_config_read(const struct config *config, struct string listener
         login->identity.cache = arena_need(arena, 1, sizeof(*login->identity.cache));
     }
     return status == STATUS_OK ? sasl_config_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
+}
+
+struct string sasl_config_plain_users(const struct config *config, struct arena *arena)
+{
+    size_t count;
+    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+    struct config_problem problem;
+    struct buffer names = {0};
+    struct jaas plain;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!security_needs_sasl(listeners[i].protocol) ||
+            sasl_config_jaas(config, listeners[i].name, SASL_PLAIN, arena, &plain, &problem) != STATUS_OK) {
+            continue;
+        }
+        for (size_t j = 0; j < plain.user_count && names.size + plain.users[j].name.size < PLAIN_USERS_BYTES; j++) {
+            buffer_append_format(&names, "%.*s\n", STRING_ARGS(plain.users[j].name));
+        }
+    }
+    const struct string text =
+        names.size > 0 ? arena_format(arena, "\n%.*s", (int)names.size, (const char *)names.data) : STRING_NULL;
+
+    buffer_deinit(&names);
+    return text;
 }
 
 /* Nodes and controllers need credentials to authenticate to each other. */

@@ -23,6 +23,9 @@ MUST_USE enum status sasl_config_jaas(const struct config *config, struct string
  * STATUS_INVALID, with `problem` set, if a JAAS text is malformed. */
 MUST_USE enum status sasl_config_read(const struct config *config, struct string listener, struct arena *arena,
                                       struct sasl_listener *login, struct config_problem *problem);
+/* The names in the `user_NAME` entries of all SASL listeners, each between two newlines, in `arena`. Null: there are
+ * none. Names beyond about 30,000 bytes are left out, so that the text fits into a metadata record. */
+struct string sasl_config_plain_users(const struct config *config, struct arena *arena);
 /* For a schema's check: whether the JAAS text of every SASL listener can be read, whether the settings for
  * OAUTHBEARER are complete where it is offered, and whether there is an identity for the controllers if they require
  * one. */

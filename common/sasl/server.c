@@ -245,7 +245,10 @@ static bool check_plain(struct sasl_server *server, const struct sasl_users *use
          (users->member->alternate.size > 0 && passwords_equal(users, users->member->alternate, password)))) {
         return true;
     }
-    if (user != NULL && passwords_equal(users, user->password, password)) {
+    /* A stored credential replaces the entry in the JAAS text, so that a changed password ends the old one. */
+    if (user != NULL && passwords_equal(users, user->password, password) &&
+        !users->find(users->context, SASL_SCRAM_SHA_512, name, &server->credential) &&
+        !users->find(users->context, SASL_SCRAM_SHA_256, name, &server->credential)) {
         return true;
     }
     /* A stored credential never stands in for the member's configured password. It is still checked, so that the time

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/config/sasl_config.h"
 #include "common/env/agreed_time.h"
 #include "common/metadata/restore.h"
 #include "common/rpc/client/channel.h"
@@ -509,8 +510,10 @@ static void link_add_directories(const struct controller_link *link, struct aren
 static void link_add_settings(const struct config *config, struct arena *arena,
                               struct broker_registration_request *request)
 {
-    request->settings_count = 0;
-    request->settings = arena_need(arena, REPORTED_KEY_COUNT, sizeof(*request->settings));
+    request->settings = arena_need(arena, REPORTED_KEY_COUNT + 1, sizeof(*request->settings));
+    request->settings[0].name = STRING(REPORTED_PLAIN_USERS);
+    request->settings[0].value = sasl_config_plain_users(config, arena);
+    request->settings_count = request->settings[0].value.data != NULL;
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
         const struct string value = reported_of_file(config, reported_keys[i], arena);
 

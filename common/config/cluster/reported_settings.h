@@ -33,6 +33,8 @@
 #define REPORTED_KEY_COUNT 18
 extern const char *const reported_keys[REPORTED_KEY_COUNT];
 
+/* Not a setting: the node's sasl_config_plain_users. */
+#define REPORTED_PLAIN_USERS "plain.users"
 /* Set for a node that reports, even if its file has none of the keys. Stored registrations may lack it. */
 #define REPORTED_PRESENT "reported"
 /* Its value if the report covers REPORTED_RETENTION_KEYS; the cluster has it once their agreed values are recorded. */

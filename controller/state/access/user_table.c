@@ -1,6 +1,8 @@
 /* See user_table.h. */
 #include "controller/state/access/user_table.h"
 
+#include "common/config/cluster/reported_settings.h"
+#include "common/config/sasl_config.h"
 #include "common/env/security.h"
 #include "common/metadata/logins.h"
 #include "common/sasl/scram_pair.h"
@@ -192,6 +194,53 @@ static bool keeps_credential(const struct alteration *alteration, const struct c
                        : image_credential(alteration->decision->image, change->name, mechanism) != NULL;
 }
 
+static bool deletes_user(const struct alteration *alteration, const struct change *change)
+{
+    return change->result->error_code == ERROR_NONE && !keeps_credential(alteration, change, SASL_SCRAM_SHA_256) &&
+           !keeps_credential(alteration, change, SASL_SCRAM_SHA_512);
+}
+
+static bool has_line(struct string lines, struct string line)
+{
+    return lines.size > 0 && memmem(lines.data, lines.size, line.data, line.size) != NULL;
+}
+
+/* The server whose JAAS text has an entry for the user; null: none has. */
+static struct string server_with_entry(const struct decision *decision, struct string own_users, struct string name)
+{
+    const struct string line = arena_format(decision->arena, "\n%.*s\n", STRING_ARGS(name));
+
+    for (size_t i = 0; i < image_broker_count(decision->image); i++) {
+        const int32_t node = image_broker_at(decision->image, i)->id;
+
+        if (has_line(reported_value(decision->image, node, REPORTED_PLAIN_USERS), line)) {
+            return arena_format(decision->arena, "node %d", (int)node);
+        }
+    }
+    return has_line(own_users, line) ? STRING("the active controller") : STRING_NULL;
+}
+
+/* The password in a JAAS text counts again once its user has no stored credential (common/sasl/server.c). */
+static void refuse_ineffective_deletions(const struct alteration *alteration)
+{
+    const struct decision *decision = alteration->decision;
+    const struct string own_users = sasl_config_plain_users(decision->config, decision->arena);
+
+    for (size_t i = 0; i < alteration->count; i++) {
+        const struct change *change = &alteration->changes[i];
+        const struct string server =
+            deletes_user(alteration, change) ? server_with_entry(decision, own_users, change->name) : STRING_NULL;
+
+        if (server.data != NULL) {
+            refuse(change->result, ERROR_POLICY_VIOLATION,
+                   arena_format(decision->arena,
+                                "The user could still log in, because the JAAS text of %.*s has user_%.*s. Remove that "
+                                "entry and restart the server, or give the user a new password.",
+                                STRING_ARGS(server), STRING_ARGS(change->name)));
+        }
+    }
+}
+
 static void remove_tokens_of_deleted_users(const struct alteration *alteration)
 {
     struct string *names = arena_need(alteration->decision->arena, alteration->count, sizeof(*names));
@@ -200,8 +249,7 @@ static void remove_tokens_of_deleted_users(const struct alteration *alteration)
     for (size_t i = 0; i < alteration->count; i++) {
         const struct change *change = &alteration->changes[i];
 
-        if (change->result->error_code == ERROR_NONE && !keeps_credential(alteration, change, SASL_SCRAM_SHA_256) &&
-            !keeps_credential(alteration, change, SASL_SCRAM_SHA_512)) {
+        if (deletes_user(alteration, change)) {
             names[count++] = change->name;
         }
     }
@@ -238,6 +286,7 @@ void user_table_alter(const struct decision *decision, const struct alter_user_s
                    &request->upsertions[i]);
     }
     add_deletions_of_pairs(&alteration);
+    refuse_ineffective_deletions(&alteration);
     for (size_t i = 0; i < alteration.count; i++) {
         if (alteration.changes[i].result->error_code == ERROR_NONE) {
             add_record(decision, &alteration.changes[i]);

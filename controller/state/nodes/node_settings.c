@@ -97,6 +97,16 @@ static struct string presence_of(const struct broker_registration_request *reque
     return STRING("true");
 }
 
+static struct string plain_users_of(const struct broker_registration_request *request)
+{
+    for (int32_t i = 0; i < request->settings_count; i++) {
+        if (string_is(request->settings[i].name, REPORTED_PLAIN_USERS)) {
+            return request->settings[i].value;
+        }
+    }
+    return STRING_NULL;
+}
+
 void node_settings_register(const struct decision *decision, const struct broker_registration_request *request)
 {
     const int32_t node = request->broker_id;
@@ -108,6 +118,7 @@ void node_settings_register(const struct decision *decision, const struct broker
         mark_unsynced(decision, node);
     }
     record_value(decision, node, REPORTED_PRESENT, presence_of(request));
+    record_value(decision, node, REPORTED_PLAIN_USERS, plain_users_of(request));
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
         record_value(decision, node, reported_keys[i], setting_of(decision, request, reported_keys[i]));
     }
@@ -119,6 +130,7 @@ void node_settings_unregister(const struct decision *decision, int32_t node)
         return;
     }
     record_value(decision, node, REPORTED_PRESENT, STRING_NULL);
+    record_value(decision, node, REPORTED_PLAIN_USERS, STRING_NULL);
     record_value(decision, node, DIRECTORY_EPOCHS_KEY, STRING_NULL);
     record_value(decision, node, REPORTED_UNSYNCED_MARK, STRING_NULL);
     for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {

@@ -88,6 +88,19 @@ def users_of_the_file_get_in(cluster):
     expect_in('by SCRAM', 'refused', command([*words, 'SCRAM-SHA-512', 'paula', PAULA], SECONDS))
 
 
+def a_user_of_the_file_has_one_password(cluster):
+    words = [clients.venv_python(), '-B', os.path.join(HERE, 'clients', 'sign_in.py'), 'librdkafka', cluster.bootstrap]
+    cluster.run('member', '-b', cluster.bootstrap, 'user', 'create', 'paula', '--password-file',
+                os.path.join(cluster.files, 'alice.secret'))
+    deletion = subprocess.run([MILLRACE, '-b', cluster.bootstrap, 'user', 'delete', 'paula', '--yes', '-X',
+                               '@' + os.path.join(cluster.files, 'member.conf')],
+                              check=False, capture_output=True, text=True, timeout=UP_SECONDS)
+    expect('code of a deletion', 1, deletion.returncode)
+    expect_in('why it is refused', 'the JAAS text of node 1 has user_paula', deletion.stderr)
+    expect('with the new password', 'in\n', command([*words, 'PLAIN', 'paula', ALICE], SECONDS))
+    expect_in('with that of the file', 'refused', command([*words, 'PLAIN', 'paula', PAULA], SECONDS))
+
+
 def commands_sign_in(cluster):
     cluster.run('alice', '-b', cluster.bootstrap, 'topic', 'create', 'mine')
     expect_in('status', 'every authenticated client has full access',
@@ -151,6 +164,7 @@ def run(suite):
                 for test in tests:
                     suite.test(*test)
         suite.test('users of the configuration', users_of_the_file_get_in, cluster)
+        suite.test('a user of the configuration has one password', a_user_of_the_file_has_one_password, cluster)
         suite.test('commands', commands_sign_in, cluster)
         suite.test('no secret is shown', nobody_shows_a_secret, cluster)
     finally:

@@ -146,6 +146,18 @@ static void the_right_password_signs_in(void **state)
     assert_int_equal(sign_in(world, SASL_PLAIN, "nobody", PASSWORD), SASL_REFUSED);
 }
 
+static void a_stored_password_replaces_that_of_the_jaas_text(void **state)
+{
+    struct world *world = *state;
+
+    world->kept.name = STRING("carol");
+    for (int i = SASL_SCRAM_SHA_256; i < SASL_MECHANISMS; i++) {
+        keep(world, (enum sasl_mechanism)i);
+        assert_int_equal(sign_in(world, SASL_PLAIN, "carol", "listed"), SASL_REFUSED);
+        assert_int_equal(sign_in(world, SASL_PLAIN, "carol", PASSWORD), SASL_DONE);
+    }
+}
+
 static enum sasl_result say(struct world *world, struct string message)
 {
     struct bytes answer;
@@ -346,6 +358,7 @@ int run_exchange_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_right_password_signs_in, set_up),
         cmocka_unit_test_setup(a_password_is_hashed_again_only_for_another_challenge, set_up),
+        cmocka_unit_test_setup(a_stored_password_replaces_that_of_the_jaas_text, set_up),
         cmocka_unit_test_setup(plain_is_refused_in_kafkas_words, set_up),
         cmocka_unit_test_setup(broken_first_messages_are_refused, set_up),
         cmocka_unit_test_setup(nobody_has_a_salt_too, set_up),
