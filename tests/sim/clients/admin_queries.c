@@ -26,7 +26,7 @@
 #include <stdio.h>
 
 #define TOPIC "storm"
-#define USER "alice"
+#define USER "erika" /* no tenant, whose password a stored one would replace */
 #define SCRAM_SHA_256 1
 #define SCRAM_ITERATIONS 4096
 #define SHA_256_SIZE 32
