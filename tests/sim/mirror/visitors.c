@@ -381,6 +381,14 @@ void visitors_cross(struct visitors *visitors, bool planned)
     visitors->era++;
 }
 
+bool visitors_have_crossed(void *context)
+{
+    const struct visitors *visitors = context;
+    const struct visitor *before = &visitors->sites[pair_mirror(visitors->pair)];
+
+    return !before->caller.pending || before->era == visitors->era || !sim_process_running(before->caller.process);
+}
+
 bool visitors_agree(const struct visitors *visitors, uint64_t since_ns)
 {
     const struct visitor *sites = visitors->sites;

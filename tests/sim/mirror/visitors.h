@@ -44,6 +44,9 @@ void visitors_init(struct visitors *visitors, struct pair *pair);
 void visitors_start(struct visitors *visitors);
 /* The application has crossed to the pair's new source, by `promote` if `planned`. */
 void visitors_cross(struct visitors *visitors, bool planned);
+/* Whether no request from before the last cut-over is in flight at the mirror's site. A commit that arrived after the
+ * reversal would count as a local one (M10). */
+bool visitors_have_crossed(void *context);
 /* Whether both sites have shown the same offset of the copied group since `since_ns`. */
 bool visitors_agree(const struct visitors *visitors, uint64_t since_ns);
 

@@ -199,6 +199,7 @@ static bool trial_leg(struct trial *trial)
     const bool audits = plan->unclean || plan->restore || leg_needs_cut(pair) || pair_chance(pair, 2);
 
     if (!trial_storm(trial) || !pair_idle(pair, 0, pair->leg == 0 ? BACKLOG_MOST_MS : 0) ||
+        !pair_await(pair, visitors_have_crossed, &trial->visitors, "the requests from before a cut-over end") ||
         !(pair->leg == 0 ? links_add(&trial->links) : links_reverse(&trial->links))) {
         return false;
     }
