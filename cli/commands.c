@@ -17,6 +17,7 @@
 #include "cli/registry/schema_commands.h"
 #include "cli/server/server_commands.h"
 #include "cli/setup/setup_commands.h"
+#include "cli/tools/log_options.h"
 #include "cli/tools/tools_commands.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/transaction/transaction_commands.h"
@@ -60,6 +61,7 @@ static const struct example topic_undelete_examples[] = {
 };
 
 static const struct option topic_restore_options[] = {
+    {"removal", 0, "NAME", "take exactly the records that a trim, an emptying or another removal took"},
     {"before", 0, "TIME", "take the newest backups from before this time, such as 2026-12-24T18:30, 2h (ago) or now"},
     {"as", 0, "NAME", "the name of the new topic"},
     {"replicas", 'r', "N", "replication factor (default: the original's)"},
@@ -68,6 +70,7 @@ static const struct option topic_restore_options[] = {
     NO_OPTION,
 };
 static const struct example topic_restore_examples[] = {
+    {"topic restore orders --removal empty-20270103T140507.124Z --as orders-old", "what an emptying removed"},
     {"topic restore orders --before 2h --as orders-old", "orders as it was backed up two hours ago"},
     NO_EXAMPLE,
 };
@@ -454,21 +457,6 @@ static const struct example bench_examples[] = {
     {"bench scratch --yes", "write to an existing topic, which keeps the records"},
     NO_EXAMPLE,
 };
-static const struct option log_dump_options[] = {
-    {"records", 'r', NULL, "also print the records of each batch"},
-    NO_OPTION,
-};
-static const struct option log_salvage_options[] = {
-    {"force", 0, NULL, "salvage although the partition has other replicas"},
-    YES_OPTION,
-    NO_OPTION,
-};
-static const struct example log_examples[] = {
-    {"log dump --records .local/data/node-1/hello-0/00000000000000000000.log",
-     "print the batches and records of a segment"},
-    {"log verify .local/data/node-1/*/*.log", "verify checksums, offsets and indexes"},
-    NO_EXAMPLE,
-};
 static const struct option generate_prometheus_options[] = {
     {"name", 0, "NAME", "cluster name used in labels (default: its cluster.name, or else millrace)"},
     {"partitions", 0, NULL, "also scrape per-partition metrics"},
@@ -622,8 +610,8 @@ const struct command command_table[] = {
      topic_delete_examples, topic_delete_command},
     {"topic undelete", "NAME", 1, 1, "Bring a topic back from the store", NULL, topic_undelete_options,
      topic_undelete_examples, topic_undelete_command},
-    {"topic restore", "NAME", 1, 1, "Bring an earlier backup of a topic back as a new topic",
-     "The topic itself does not change. topic describe lists its backups, and how long they stay.\n"
+    {"topic restore", "NAME", 1, 1, "Bring removed records or an earlier backup back as a new topic",
+     "The topic itself does not change. topic describe lists its removals and backups, and how long they stay.\n"
      "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
@@ -910,6 +898,10 @@ const struct command command_table[] = {
      "Reset settings to their defaults", NULL, change_options, config_unset_examples, config_unset_command},
     {"log dump", "FILE...", 1, ARGUMENTS_ANY, "Print the batches of segment files, without a server", NULL,
      log_dump_options, log_examples, log_dump_command},
+    {"log export", "LOG-DIR...", 1, ARGUMENTS_ANY, "Print the records that a node has set aside, as JSON lines",
+     "A node sets records aside that a reversal or an unclean election has taken from a partition.\n"
+     "The records of aborted transactions are left out.",
+     log_export_options, log_export_examples, log_export_command},
     {"log verify", "FILE...", 1, ARGUMENTS_ANY, "Check segment files and their indexes, without a server", NULL, NULL,
      log_examples, log_verify_command},
     {"log scrub", "", 0, 0, "Have running nodes verify all their records now",

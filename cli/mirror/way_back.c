@@ -61,26 +61,34 @@ static int64_t show_reversal(struct mirror_run *run, const struct mirror_task_re
     return loss;
 }
 
+/* The nodes keep a discarded tail. Records before the other cluster's log start are trimmed, as on any mirror. */
 static void note_exports(const struct mirror_task_result *plan)
 {
     int32_t count = 0;
+    bool has_tail = false;
 
-    cli_note("only this cluster has the discarded records; export them first:");
     for (int32_t i = 0; i < plan->topics_count; i++) {
         const struct mirror_task_result_topics *topic = &plan->topics[i];
 
         for (int32_t j = 0; j < topic->cuts_count; j++) {
             const struct mirror_partition *cut = &topic->cuts[j];
 
-            if (mirror_cuts_loss(cut, 1) > 0 && count++ < EXPORTS_SHOWN) {
+            has_tail |= cut->cut_offset >= 0 && cut->cut_end > cut->cut_offset;
+            if (cut->lost_records > 0 && count == 0) {
+                cli_note("only this cluster and its backups have the oldest records; export them first:");
+            }
+            if (cut->lost_records > 0 && count++ < EXPORTS_SHOWN) {
                 cli_note("  millrace consume %.*s -p %d --from %" PRId64 " --exit --json > %.*s-%d.json",
-                         STRING_ARGS(topic->name), j, cut->lost_records > 0 ? cut->start_offset : cut->cut_offset,
-                         STRING_ARGS(topic->name), j);
+                         STRING_ARGS(topic->name), j, cut->start_offset, STRING_ARGS(topic->name), j);
             }
         }
     }
     if (count > EXPORTS_SHOWN) {
         cli_note("  and likewise for %d more partitions", count - EXPORTS_SHOWN);
+    }
+    if (has_tail) {
+        cli_note("the newest records are kept: millrace topic describe lists them as a removal if the topic is backed "
+                 "up, and otherwise the nodes set them aside for millrace log export");
     }
 }
 

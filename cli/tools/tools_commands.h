@@ -6,6 +6,7 @@
 #include "cli/client/cli.h"
 
 int log_dump_command(struct cli *cli);
+int log_export_command(struct cli *cli);
 int log_verify_command(struct cli *cli);
 int log_salvage_command(struct cli *cli);
 int explain_command(struct cli *cli);

@@ -22,7 +22,7 @@ void backup_download_await(struct session *session, struct uuid topic_id, struct
 void backup_download_deinit(struct backup_download *download);
 
 /* False after error lines, unless every partition has downloaded the backup that was asked for, and knows the outcomes
- * of its transactions. Without `cut`, no deletion has removed records of those, and they only cause a warning. `state`
+ * of its transactions. Without `cut`, the original still has those records, and they only cause a warning. `state`
  * is a verb for the topic, such as "was created". */
 bool backup_download_check(const struct backup_download *download, struct string topic, const char *state, bool cut);
 /* Writes those faults as members of an open object. */

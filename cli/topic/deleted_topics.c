@@ -277,61 +277,9 @@ int topic_undelete_command(struct cli *cli)
 
 void deleted_topics_warn_of_gap(const struct delete_topics_response_responses *row)
 {
-    if (row->undelete_ms > 0 && !row->backed_up) {
+    if (row->undelete_ms > 0 && row->backup_gap.data != NULL) {
         cli_note("warning: the newest records of %.*s may not be in the store, and then cannot be undeleted: %.*s",
-                 STRING_ARGS(row->name),
-                 STRING_ARGS(row->backup_gap.data != NULL
-                                 ? row->backup_gap
-                                 : STRING("deletions wait for a backup only after millrace upgrade")));
-    }
-}
-
-static bool has_whole_copies(struct server *node, struct string topic)
-{
-    struct string keys[] = {STRING("remote.backup.enable"), STRING("remote.storage.enable")};
-    struct reply reply;
-    const struct describe_configs_response_results *result =
-        configs_describe(node, RESOURCE_TOPIC, topic, keys, ARRAY_COUNT(keys), &reply);
-    const bool copied = result != NULL && string_is(configs_value(result, keys[0].data), "true") &&
-                        !string_is(configs_value(result, keys[1].data), "true");
-
-    reply_deinit(&reply);
-    return copied;
-}
-
-/* The end of a warning if a deletion is unlikely to copy a backed-up topic, such as this one; NULL: it should. */
-static const char *final_copy_doubt(struct session *session, struct string topic)
-{
-    struct tier_status status = {0};
-    const char *doubt = NULL;
-
-    tier_status_ask_all(session, (struct tier_query){.copies = true, .topics = &topic, .topics_count = 1}, &status);
-    for (size_t i = 0; i < status.call_count; i++) {
-        if (status.reports[i] != NULL && status.reports[i]->copies_failing) {
-            doubt = "may be lost for good, because backups are failing; see millrace doctor";
-        }
-    }
-    /* Copies are listed from the feature level on at which deletions wait. */
-    if (doubt == NULL && status.first != NULL && status.first->backups_count == 0) {
-        doubt = "cannot be undeleted; to include them, first run millrace store backup";
-    }
-    tier_status_deinit(&status);
-    return doubt;
-}
-
-static void warn_of_uncopied(struct server *node, const struct string *topics, int32_t count)
-{
-    const char *doubt = NULL;
-
-    for (int32_t i = 0; i < count && server_is_open(node); i++) {
-        if (!has_whole_copies(node, topics[i])) {
-            continue;
-        }
-        doubt = doubt != NULL ? doubt : final_copy_doubt(node->session, topics[i]);
-        if (doubt == NULL) {
-            return;
-        }
-        cli_note("warning: records written to %.*s since its last backup %s", STRING_ARGS(topics[i]), doubt);
+                 STRING_ARGS(row->name), STRING_ARGS(row->backup_gap));
     }
 }
 
@@ -346,15 +294,13 @@ void deleted_topics_warn_of_pending(struct session *session, const char *const *
     }
     if (node != NULL) {
         tier_status_fetch(node, topics, count, &status);
-        warn_of_uncopied(node, topics, count);
     }
     for (size_t i = 0; i < status.view.topic_count; i++) {
         const struct tier_topic_view *topic = &status.view.topics[i];
         const int64_t pending = topic->figures.pending_bytes;
         char size[SIZE_TEXT_MAX];
 
-        if (pending != 0 &&
-            (topic->status.copy_disabled || tier_uploads_problem(topic, 1, &status.arena).data != NULL)) {
+        if (pending != 0 && topic->status.copy_disabled) {
             cli_note("warning: %s of %.*s is not uploaded to the store, and so cannot be undeleted",
                      pending > 0 ? size_format(pending, size) : "an unknown amount", STRING_ARGS(topic->status.name));
         }

@@ -315,11 +315,33 @@ static void append_backup_age(struct cli *cli, const struct tier_backup_status *
     }
 }
 
+static void print_removals(struct cli *cli, const struct tier_backup_status *backup)
+{
+    char time[TIME_TEXT_MAX];
+    struct table table;
+
+    if (backup->removals_count <= 0) {
+        return;
+    }
+    table_init(&table, "REMOVAL PARTITIONS> OFFSETS> LOST> KEPT-UNTIL");
+    for (const struct tier_restore_point *removal = backup->removals;
+         removal < backup->removals + backup->removals_count; removal++) {
+        table_string(&table, removal->removal);
+        table_cell(&table, "%" PRId32, removal->partitions);
+        table_cell(&table, "%" PRId64, removal->records);
+        table_cell(&table, "%" PRId64, removal->lost);
+        table_cell(&table, "%s",
+                   removal->kept_ms < 0 ? "(awaits its backup)" : copy_time_format_until(removal->kept_ms, time));
+    }
+    cli_table_end(cli, &table);
+}
+
 static void print_copies(struct cli *cli, const struct tier_backup_status *backup)
 {
     char time[TIME_TEXT_MAX];
     struct table table;
 
+    print_removals(cli, backup);
     if (backup->points_count > 0) {
         table_init(&table, "COPY-BEFORE PARTITIONS> RECORDS> SIZE> KEPT-UNTIL");
         for (int32_t i = 0; i < backup->points_count; i++) {

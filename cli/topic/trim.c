@@ -2,10 +2,10 @@
 #include "cli/client/confirm.h"
 #include "cli/client/routes.h"
 #include "cli/text/text.h"
-#include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/tier/removals.h"
 #include "common/wire/error.h"
 #include "wire/delete_records.h"
 
@@ -22,11 +22,11 @@ struct trim {
     int64_t offset;
     int32_t partition_count; /* of the topic at first */
     bool *pending;           /* for each of them: it is selected, and has no result yet */
-    bool may_retry;          /* a leader can move while it waits for the backup */
+    bool may_retry;          /* a leader may have moved */
     bool refused; /* for a reason that holds for the whole topic, and which has been reported */
     bool failed;
-    int64_t copied_ms;      /* the latest time of a whole copy with deleted records; 0: there is none */
-    int64_t kept_ms;        /* all those copies stay until then; 0: unknown */
+    int64_t removal_ms;     /* the time in the removal's name, which all leaders must agree on */
+    bool undoable;          /* a leader holds records under that name */
     int32_t gaps;           /* partitions whose deleted records the store may lack, ... */
     struct buffer gap_text; /* ... and why, for the first one */
 };
@@ -69,10 +69,7 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         print_refusal(trim, answer, where);
     }
     trim->failed = trim->failed || answer->error_code != ERROR_NONE;
-    trim->copied_ms = int64_max(trim->copied_ms, answer->copied_ms);
-    if (answer->kept_ms > 0) {
-        trim->kept_ms = trim->kept_ms > 0 ? int64_min(trim->kept_ms, answer->kept_ms) : answer->kept_ms;
-    }
+    trim->undoable |= answer->removal.size > 0;
     if (answer->backup_gap.data != NULL && trim->gaps++ == 0) {
         text_append_shown(&trim->gap_text, answer->backup_gap);
     }
@@ -81,10 +78,7 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         json_member_number(json, "partition", answer->partition_index);
         json_member_text(json, "error", answer->error_code != 0 ? kafka_error_name(answer->error_code) : NULL);
         json_member_number(json, "start_offset", answer->low_watermark);
-        if (answer->copied_ms > 0) {
-            json_member_number(json, "copied_ms", answer->copied_ms);
-            json_member_known(json, "kept_ms", answer->kept_ms > 0 ? answer->kept_ms : -1);
-        }
+        json_member_string(json, "removal", answer->removal);
         json_end_object(json);
     } else if (answer->error_code == ERROR_NONE) {
         cli_note("%.*s-%d starts at offset %" PRId64, STRING_ARGS(trim->routes.topic), answer->partition_index,
@@ -102,7 +96,7 @@ static void trim_leader(struct trim *trim, struct server *server, int32_t leader
     delete_records_request_init(&request);
     delete_records_request_topics_init(&topic);
     request.timeout_ms = (int32_t)trim->cli->timeout_ms;
-    request.manual = true;
+    request.removal_ms = trim->removal_ms;
     request.topics = &topic;
     request.topics_count = 1;
     topic.name = trim->routes.topic;
@@ -174,18 +168,16 @@ static void trim_all(struct trim *trim)
 static void print_backup(const struct trim *trim)
 {
     const struct string topic = trim->routes.topic;
-    char before[TIME_TEXT_MAX];
+    const enum removal_cause cause = trim->offset == OFFSET_HIGH_WATERMARK ? REMOVAL_EMPTY : REMOVAL_TRIM;
+    char name[REMOVAL_NAME_MAX];
 
     if (trim->gaps > 0) {
-        cli_note("warning: the deleted records of %" PRId32 " partition%s were not backed up first: %.*s",
+        cli_note("warning: the deleted records of %" PRId32 " partition%s cannot be restored: %.*s",
                  trim->gaps, trim->gaps == 1 ? "" : "s", (int)trim->gap_text.size, (const char *)trim->gap_text.data);
     }
-    if (trim->copied_ms > 0 && trim->copied_ms < INT64_MAX && !trim->cli->json) {
-        if (trim->kept_ms > 0) {
-            cli_note("the records stay in the store at least until %s", copy_time_format_until(trim->kept_ms, before));
-        }
-        cli_note("to get the records back: millrace topic restore %.*s --before %s --as %.*s-old", STRING_ARGS(topic),
-                 copy_time_format(trim->copied_ms + 1, before), STRING_ARGS(topic));
+    if (trim->undoable && !trim->cli->json) {
+        cli_note("to get the records back: millrace topic restore %.*s --removal %s --as %.*s-old", STRING_ARGS(topic),
+                 removal_name(cause, trim->removal_ms, name), STRING_ARGS(topic));
     }
 }
 
@@ -222,6 +214,7 @@ static int trim_before(struct cli *cli, int64_t offset, const char *before)
     if (trim.session == NULL) {
         return EXIT_FAILED;
     }
+    trim.removal_ms = env_wall_ms(trim.session->env);
     routes_init(&trim.routes, string_of(cli->arguments.values[0]));
     trim.failed = !routes_learn(trim.session, &trim.routes, ROUTES_PATIENCE_MS) || !named_partitions_exist(&trim);
     if (!trim.failed) {

@@ -16,8 +16,7 @@ struct topic_pins {
     /* The offset of the metadata at the controller's first decision, from which `ids` then are. 0: they are from the
      * metadata of a node, which may have lagged. */
     int64_t offset;
-    bool tracked;      /* the forwarder sends the pins of a response with its next attempt */
-    int32_t waited_ms; /* at the forwarder */
+    bool tracked; /* the forwarder sends the pins of a response with its next attempt */
 };
 
 /* The ids that the topics of a request body have in `image`, allocated from `arena`. Empty for an API that changes no

@@ -356,11 +356,16 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "see the cause: millrace doctor",
         "backup.md"},
     [PROBLEM_BACKUP_DAMAGED] = {
-        "backup_damaged", PROBLEM_NOTICE, PROBLEM_OF_SERVER, PROBLEM_FAILS_PRODUCTION,
+        "backup_damaged", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, PROBLEM_FAILS_PRODUCTION,
         "An object of a backup is missing or damaged, so the backups that need it cannot be restored.",
-        "remove bucket rules that expire objects, then run millrace store repair, which ends this notice, and "
-        "millrace store backup",
+        "remove bucket rules that expire objects, then run millrace store backup, and millrace store repair, which "
+        "ends this notice",
         "backup.md#repairing-the-store"},
+    [PROBLEM_REMOVED_WITHOUT_BACKUP] = {
+        "removed_without_backup", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, 0,
+        "A disk needed the room, so removed records were deleted before a backup had them.",
+        "restore an earlier backup if you need them; millrace store repair ends this notice",
+        "backup.md#undoing-a-removal"},
     [PROBLEM_STORE_BACKUP_FAILED] = {
         "store_backup_failed", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "The last backup of the metadata to the object store failed.",

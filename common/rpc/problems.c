@@ -10,10 +10,13 @@
 #include "common/metrics/exposition.h"
 #include "common/rpc/verdict.h"
 #include "common/tier/ownership.h"
+#include "common/tier/removals.h"
 #include "wire/describe_cluster.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+
+#define NOTICES_NAMED_MAX 3
 
 /* The entry for one more problem, or NULL if the list is full of problems that are at least as severe. */
 static struct describe_cluster_response_problems *next_entry(struct problems *problems, enum problem_severity severity)
@@ -129,10 +132,51 @@ static const char *explain_old_cluster(const struct image *image)
            "good, run millrace config set cluster " RESTORE_GONE_KEY "=true";
 }
 
+/* Such as "orders-0 (offsets 0 to 99), orders-1 (offsets 0 to 7) and 3 more". */
+static struct string name_notices(const struct image *image, enum backup_notice kind, struct arena *arena)
+{
+    const size_t count = tier_notice_count(image, kind);
+    struct string text = STRING("");
+
+    for (size_t i = 0; i < count && i < NOTICES_NAMED_MAX; i++) {
+        const struct config_image notice = tier_notice_at(image, kind, i);
+        const struct string detail =
+            kind == NOTICE_GIVEN_UP ? arena_format(arena, " (%.*s)", STRING_ARGS(notice.value)) : STRING("");
+
+        text = arena_format(arena, "%.*s%s%.*s%.*s", STRING_ARGS(text), i > 0 ? ", " : "", STRING_ARGS(notice.name),
+                            STRING_ARGS(detail));
+    }
+    return count > NOTICES_NAMED_MAX
+               ? arena_format(arena, "%.*s and %zu more", STRING_ARGS(text), count - NOTICES_NAMED_MAX)
+               : text;
+}
+
+/* A new backup does not end the notice of damage, because whatever has removed the object may remove the next one. It
+ * is not Unhealthy: the leader replaces the backup by itself, and a rolling restart does no harm meanwhile. */
+static void problems_add_backup_notices(struct problems *problems, const struct image *image)
+{
+    const struct string damaged = name_notices(image, NOTICE_DAMAGED, problems->arena);
+    const struct string given_up = name_notices(image, NOTICE_GIVEN_UP, problems->arena);
+
+    if (damaged.size > 0) {
+        problems_add(problems, PROBLEM_BACKUP_DAMAGED,
+                     "an object of a backup of %.*s is missing or damaged: remove bucket rules that expire objects, "
+                     "then run millrace store backup and millrace store repair",
+                     STRING_ARGS(damaged));
+    }
+    if (given_up.size > 0) {
+        problems_add(problems, PROBLEM_REMOVED_WITHOUT_BACKUP,
+                     "removed records of %.*s left the disks without a backup of their own, so only earlier backups "
+                     "may have them: millrace store repair ends this notice",
+                     STRING_ARGS(given_up));
+    }
+}
+
 void problems_add_restore(struct problems *problems, const struct image *image)
 {
     const struct tier_ownership ownership = tier_ownership_of(image);
 
+    problems_add_backup_notices(problems, image);
     if (image_deletion_is_paused(image)) {
         problems_add(problems, PROBLEM_DELETION_PAUSED, RESTORE_PAUSE_NOTICE);
     }

@@ -1,4 +1,4 @@
 # Tiered storage in the metadata: pointers, tombstones and their rules. Pure.
 millrace_library(tier
-    SOURCES copies.c earlier_copies.c newest.c status.c stored.c tier.c
-    LINK store metadata json wire base)
+    SOURCES copies.c earlier_copies.c newest.c removals.c status.c stored.c tier.c
+    LINK store metadata json wire trace base)

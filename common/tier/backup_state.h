@@ -21,9 +21,14 @@ struct tier_backup_state {
 
 struct tier_backup_state tier_backup_state_of(const struct image *image);
 
-/* How long a deletion of topics or records waits for their backup, unless its sender has chosen otherwise. A node
- * repeats a forwarded request for longer than this. */
-#define BACKUP_WAIT_MS 10000
+/* How long a deletion of topics waits for their backups before it fails, unless it has a controller's connection to
+ * itself. Kafka's clients wait 30 seconds for a response. */
+#define BACKUP_WAIT_MS 25000
+#define BACKUP_WAIT_TEXT                                                                                               \
+    "Nothing was deleted, because the last backup has not ended. Try again, or see millrace doctor. To delete "        \
+    "without it, purge the topic or set remote.backup.enable=false."
+/* How long a disk that needs the room waits for the backup of removed records. */
+#define BACKUP_ROOM_WAIT_MS 10000
 
 /* A request for a backup of one topic. It ends with the topic. */
 struct backup_request {
@@ -39,8 +44,9 @@ struct uuid tier_backup_requested_at(const struct image *image, size_t index);
 enum backup_outcome {
     BACKUP_PENDING,
     BACKUP_STORED,    /* the store has all that was committed when the leader learnt of the request */
-    BACKUP_HELD_BACK, /* except for tiered records that may not be uploaded yet */
+    BACKUP_HELD_BACK, /* except for what may not be uploaded */
     BACKUP_FAILED,
+    BACKUP_NEEDS_ROOM, /* it is not stored, and a replica's disk cannot wait */
 };
 
 /* The answer to the request at this offset, or to a later one. */

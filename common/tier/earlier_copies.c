@@ -58,7 +58,6 @@ bool tier_restore_preview(const struct image *image, const struct topic_image *t
             preview->before_ms = int64_max(preview->before_ms, copy.written_ms + 1);
             preview->records += copy.records;
             preview->bytes = preview->bytes < 0 || tier_copy_bytes(copy) < 0 ? -1 : preview->bytes + copy.bytes;
-            preview->undecided += copy.undecided;
         }
     }
     return true;
@@ -134,7 +133,6 @@ static void merge_rounds(const struct partition_copy *copies, size_t count, int3
         point.partitions += state->round == 0;
         point.records += copy.records - state->copy.records;
         point.bytes = unknown_sizes > 0 ? -1 : known_bytes;
-        point.undecided += copy.undecided - state->copy.undecided;
         *state = (struct partition_state){copy, round};
     }
     point.kept_ms = -1;
@@ -142,9 +140,25 @@ static void merge_rounds(const struct partition_copy *copies, size_t count, int3
     memory_free(states);
 }
 
-struct tier_backup_status tier_backup_status_of(const struct image *image, const struct topic_image *topic,
-                                                int64_t retention_ms, struct arena *arena)
+struct tier_restore_point tier_removal_preview(const struct named_removal *named)
 {
+    return (struct tier_restore_point){.before_ms = named->time_ms,
+                                       .partitions = named->partitions,
+                                       .records = named->records,
+                                       .bytes = -1,
+                                       .oldest_ms = -1,
+                                       .kept_ms = named->kept_ms,
+                                       .removal = string_of(named->name),
+                                       .lost = named->lost};
+}
+
+struct tier_backup_status tier_backup_status_of(const struct image *image, const struct topic_image *topic,
+                                                int64_t retention_ms, int64_t now_ms, struct arena *arena)
+{
+    const struct removal_scope scope = {topic_image_id(topic), topic_image_partition_count(topic), retention_ms,
+                                        now_ms};
+    const struct named_removal *named;
+    const size_t named_count = tier_removals_of(image, scope, arena, &named);
     struct tier_backup_status status = {.topic_id = topic_image_id(topic), .oldest_ms = -1};
     struct buffer copies = {0};
     struct buffer rounds = {0};
@@ -163,6 +177,10 @@ struct tier_backup_status tier_backup_status_of(const struct image *image, const
         status.points[status.points_count++] = points[--left];
     }
     status.has_more = left > 0 || unlisted_ms > 0;
+    status.removals = arena_need(arena, named_count + 1, sizeof(*status.removals));
+    for (size_t i = 0; i < named_count; i++) {
+        status.removals[status.removals_count++] = tier_removal_preview(&named[i]);
+    }
     buffer_deinit(&rounds);
     buffer_deinit(&copies);
     return status;
@@ -186,7 +204,27 @@ void tier_backup_status_json(const struct tier_backup_status *status, struct jso
         json_end_object(json);
     }
     json_end_array(json);
+    json_name(json, "removals");
+    json_begin_array(json);
+    for (int32_t i = 0; i < status->removals_count; i++) {
+        json_begin_object(json);
+        json_member_string(json, "name", status->removals[i].removal);
+        json_member_number(json, "time_ms", status->removals[i].before_ms);
+        json_member_number(json, "partitions", status->removals[i].partitions);
+        json_member_number(json, "offsets", status->removals[i].records);
+        json_member_number(json, "lost_offsets", status->removals[i].lost);
+        json_member_known(json, "kept_ms", status->removals[i].kept_ms);
+        json_end_object(json);
+    }
+    json_end_array(json);
     json_end_object(json);
+}
+
+bool tier_lacks_copy(const struct image *image, struct topic_partition partition)
+{
+    return !tier_undeleted_has_copy(image, partition) &&
+           (!tier_restore_source(image, partition.topic_id).of_removal ||
+            tier_restored_removal(image, partition, &(struct removal){0}));
 }
 
 bool tier_is_being_restored(const struct image *image, struct uuid topic_id)

@@ -5,6 +5,7 @@
 #define TIER_EARLIER_COPIES_H
 
 #include "common/json/json.h"
+#include "common/tier/removals.h"
 #include "common/tier/tier.h"
 
 /* Of a partition's list, and of a topic's restore points. */
@@ -18,8 +19,10 @@ struct copy_list {
     int64_t current_ms; /* the newest copy has all that was committed then */
     int64_t oldest_ms;  /* when the oldest was written, which `copies` may have no room for */
     int64_t policy;     /* a digest of the retention and cleanup settings at that time; 0: unknown */
-    int64_t policy_ms;  /* when a leader last noticed a change of those settings; 0: never */
+    int64_t policy_ms;  /* of the first backup after the last change of those settings; 0: there was none */
+    int64_t end_offset; /* of the newest copy; 0: unknown */
     int32_t count;
+    int32_t own_count; /* of those that tier_copy_list returns: how many are from after an undelete */
     struct tier_copy copies[COPY_LIST_MAX]; /* the newest first */
 };
 
@@ -45,7 +48,9 @@ bool tier_restore_preview(const struct image *image, const struct topic_image *t
 /* Merges the lists of the topic's partitions. Copies that were written in one round make one restore point.
  * `retention_ms` is topic_config_backup_retention_ms. The result is allocated from `arena`. */
 struct tier_backup_status tier_backup_status_of(const struct image *image, const struct topic_image *topic,
-                                                int64_t retention_ms, struct arena *arena);
+                                                int64_t retention_ms, int64_t now_ms, struct arena *arena);
+/* What a restore of the removal brings back. The result borrows its name. */
+struct tier_restore_point tier_removal_preview(const struct named_removal *named);
 /* Writes it as an object. */
 void tier_backup_status_json(const struct tier_backup_status *status, struct json_writer *json);
 
@@ -54,9 +59,12 @@ struct restore_source {
     struct uuid topic_id; /* the original's present id, if it was undeleted since; zero: the topic was not restored */
     int64_t before_ms;
     int64_t request_id; /* of the change; 0: it had none */
+    bool of_removal;    /* the partitions get their tier_restored_removal, and before_ms does not count */
 };
 
 struct restore_source tier_restore_source(const struct image *image, struct uuid topic_id);
+/* Whether the partition of an undeleted or restored topic is empty for want of a backup. */
+bool tier_lacks_copy(const struct image *image, struct topic_partition partition);
 /* Whether a restore has yet to choose or download copies of the topic, so that none may be removed. */
 bool tier_is_being_restored(const struct image *image, struct uuid topic_id);
 
@@ -66,7 +74,7 @@ struct chosen_copy {
     bool skipped;       /* a newer one is damaged or incomplete */
     int64_t records;    /* this and the next are -1 if they are unknown */
     int64_t bytes;
-    int32_t undecided;  /* as in struct tier_copy */
+    int32_t undecided;  /* transactions that were open in it */
     int64_t producer_ids[UNDECIDED_NAMED_MAX]; /* of the first of those transactions */
 };
 

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/metadata/restore.h"
+#include "common/metadata/topic_name.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +13,8 @@
 
 #define NUMBER_SIZE 24
 #define RESOURCE_SIZE (UUID_TEXT_SIZE + NUMBER_SIZE)
+#define SUBJECT_SIZE (TOPIC_NAME_MAX + NUMBER_SIZE)
+#define NOTICES_CLEARED_MAX 4000
 #define NO_WORD "/" /* stands for an empty word; no topic or object has this name */
 
 #define KEY_STORE_ID STRING("store.id")
@@ -33,6 +36,7 @@
 #define KEY_DAMAGED_OBJECT STRING("copies.damaged")
 #define KEY_FORMER_COPIES STRING("copies.former")
 #define KEY_RESTORE_SOURCE STRING("restore.source")
+#define KEY_RESTORED_REMOVAL STRING("restore.removal")
 #define PREFIX_FORMER "former:"
 #define PREFIX_CONFIG "config:"
 
@@ -71,6 +75,29 @@ static struct resource partition_resource(struct topic_partition partition)
 
     (void)snprintf(resource.text + UUID_TEXT_SIZE, NUMBER_SIZE, "/%" PRId32, partition.index);
     return resource;
+}
+
+static struct resource removals_resource(struct topic_partition partition, enum removal_list list)
+{
+    struct resource resource = topic_resource(CONFIG_TIER_PARTITION, partition.topic_id);
+
+    (void)snprintf(resource.text + UUID_TEXT_SIZE, NUMBER_SIZE, "/%" PRId32 "/%s", partition.index,
+                   list == REMOVALS_HELD ? "held" : "removed");
+    return resource;
+}
+
+static struct resource notices_resource(enum backup_notice kind)
+{
+    return kind == NOTICE_DAMAGED ? (struct resource){.type = CONFIG_TIER_CLUSTER, .text = "backup.damaged"}
+                                  : (struct resource){.type = CONFIG_TIER_CLUSTER, .text = "backup.given.up"};
+}
+
+/* The result points into `text`. */
+static struct string notice_subject(struct string topic, int32_t partition, char text[SUBJECT_SIZE])
+{
+    (void)(partition >= 0 ? snprintf(text, SUBJECT_SIZE, "%.*s-%" PRId32, STRING_ARGS(topic), partition)
+                          : snprintf(text, SUBJECT_SIZE, "%.*s", STRING_ARGS(topic)));
+    return string_of(text);
 }
 
 /* --- reading --- */
@@ -223,8 +250,9 @@ static void take_copy_details(struct string value, struct copy_list *list)
     list->policy_ms = take_number(&value);
     for (int32_t i = 0; i < list->count; i++) {
         list->copies[i].bytes = take_number(&value);
-        list->copies[i].undecided = (int32_t)take_number(&value);
+        (void)take_word(&value); /* unused */
     }
+    list->end_offset = take_number(&value);
 }
 
 struct copy_list tier_copy_list(const struct image *image, struct topic_partition partition)
@@ -233,6 +261,7 @@ struct copy_list tier_copy_list(const struct image *image, struct topic_partitio
 
     take_copies(get(image, partition_resource(partition), KEY_COPIES), &list);
     take_copy_details(get(image, partition_resource(partition), KEY_COPY_DETAILS), &list);
+    list.own_count = list.count;
     if (tier_kept_copies_expiry(image, partition.topic_id) >= 0) {
         take_copies(get(image, partition_resource(partition), KEY_FORMER_COPIES), &list);
     }
@@ -246,6 +275,66 @@ int64_t tier_reported_copy_ms(const struct image *image, struct topic_partition 
     return take_number(&value);
 }
 
+static struct removal removal_of(struct string value)
+{
+    const int64_t cause = take_number(&value);
+    struct removal removal = {.cause = (enum removal_cause)(cause > 0 && cause < REMOVAL_CAUSES ? cause : 0)};
+
+    removal.time_ms = take_number(&value);
+    removal.start = take_number(&value);
+    removal.end = take_number(&value);
+    removal.lost = take_number(&value);
+    removal.urgent = take_number(&value) != 0;
+    removal.listed_ms = take_number(&value);
+    removal.backup_ms = take_number(&value);
+    removal.bytes = take_number(&value);
+    removal.cut_epoch = (int32_t)take_number(&value);
+    removal.gone = take_number(&value) != 0;
+    return removal;
+}
+
+bool tier_removal_at(const struct image *image, struct topic_partition partition, enum removal_list list, size_t index,
+                     struct removal *removal)
+{
+    const struct resource resource = removals_resource(partition, list);
+    const struct string name = string_of(resource.text);
+
+    if (index >= image_config_count(image, resource.type, name)) {
+        return false;
+    }
+    *removal = removal_of(image_config_at(image, resource.type, name, index).value);
+    return true;
+}
+
+bool tier_restored_removal(const struct image *image, struct topic_partition partition, struct removal *removal)
+{
+    const struct string value = get(image, partition_resource(partition), KEY_RESTORED_REMOVAL);
+
+    *removal = removal_of(value);
+    return value.data != NULL;
+}
+
+size_t tier_notice_count(const struct image *image, enum backup_notice kind)
+{
+    const struct resource resource = notices_resource(kind);
+
+    return image_config_count(image, resource.type, string_of(resource.text));
+}
+
+struct config_image tier_notice_at(const struct image *image, enum backup_notice kind, size_t index)
+{
+    const struct resource resource = notices_resource(kind);
+
+    return image_config_at(image, resource.type, string_of(resource.text), index);
+}
+
+struct string tier_notice_of(const struct image *image, enum backup_notice kind, struct string topic, int32_t partition)
+{
+    char subject[SUBJECT_SIZE];
+
+    return get(image, notices_resource(kind), notice_subject(topic, partition, subject));
+}
+
 struct restore_source tier_restore_source(const struct image *image, struct uuid topic_id)
 {
     struct string value = get(image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE);
@@ -253,6 +342,7 @@ struct restore_source tier_restore_source(const struct image *image, struct uuid
 
     source.before_ms = take_number(&value);
     source.request_id = take_number(&value);
+    source.of_removal = take_number(&value) != 0;
     if (!uuid_is_zero(source.topic_id) && !tier_was_used(image, source.topic_id)) {
         const struct uuid successor = tier_successor(image, source.topic_id);
 
@@ -580,8 +670,9 @@ void tier_copy_list_store(struct record_list *records, const struct image *image
         buffer_append_format(&value, "%" PRId64 " %" PRId64 " %" PRId64, list->current_ms, list->policy,
                              list->policy_ms);
         for (int32_t i = 0; i < list->count; i++) {
-            buffer_append_format(&value, " %" PRId64 " %" PRId32, list->copies[i].bytes, list->copies[i].undecided);
+            buffer_append_format(&value, " %" PRId64 " 0", list->copies[i].bytes);
         }
+        buffer_append_format(&value, " %" PRId64, list->end_offset);
         put(records, image, partition_resource(partition), KEY_COPY_DETAILS,
             (struct string){(const char *)value.data, value.size});
     }
@@ -594,8 +685,54 @@ void tier_restore_source_store(struct record_list *records, const struct image *
     char id[UUID_TEXT_SIZE + 1];
 
     put(records, image, topic_resource(CONFIG_TIER_TOPIC, topic_id), KEY_RESTORE_SOURCE,
-        arena_format(records->arena, "%s %" PRId64 " %" PRId64, uuid_format(source.topic_id, id), source.before_ms,
-                     source.request_id));
+        arena_format(records->arena, "%s %" PRId64 " %" PRId64 "%s", uuid_format(source.topic_id, id),
+                     source.before_ms, source.request_id, source.of_removal ? " 1" : ""));
+}
+
+static struct string removal_text(const struct removal *removal, struct arena *arena)
+{
+    return arena_format(arena,
+                        "%d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d %" PRId64 " %" PRId64 " %" PRId64
+                        " %" PRId32 " %d",
+                        (int)removal->cause, removal->time_ms, removal->start, removal->end, removal->lost,
+                        removal->urgent, removal->listed_ms, removal->backup_ms, removal->bytes, removal->cut_epoch,
+                        removal->gone);
+}
+
+void tier_removal_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                        const struct removal *removal, bool present)
+{
+    const bool held = removal->listed_ms == 0;
+    const struct string key = held ? arena_format(records->arena, "%019" PRId64, removal->start)
+                                   : arena_format(records->arena, "%" PRId64 " %" PRId64 " %d", removal->backup_ms,
+                                                  removal->start, (int)removal->cause);
+
+    ASSERT(removal->start <= removal->end);
+    put(records, image, removals_resource(partition, held ? REMOVALS_HELD : REMOVALS_LISTED), key,
+        present ? removal_text(removal, records->arena) : STRING_NULL);
+}
+
+void tier_restored_removal_store(struct record_list *records, const struct image *image,
+                                 struct topic_partition partition, const struct removal *removal)
+{
+    put(records, image, partition_resource(partition), KEY_RESTORED_REMOVAL, removal_text(removal, records->arena));
+}
+
+void tier_notice_store(struct record_list *records, const struct image *image, enum backup_notice kind,
+                       struct string topic, int32_t partition, struct string text)
+{
+    char subject[SUBJECT_SIZE];
+
+    put(records, image, notices_resource(kind), notice_subject(topic, partition, subject), text);
+}
+
+void tier_notices_clear(struct record_list *records, const struct image *image)
+{
+    for (enum backup_notice kind = NOTICE_DAMAGED; kind <= NOTICE_GIVEN_UP; kind++) {
+        for (size_t i = 0; i < tier_notice_count(image, kind) && i < NOTICES_CLEARED_MAX; i++) {
+            put(records, image, notices_resource(kind), tier_notice_at(image, kind, i).name, STRING_NULL);
+        }
+    }
 }
 
 void tier_turned_off_store(struct record_list *records, const struct image *image, struct uuid topic_id)

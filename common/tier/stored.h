@@ -32,6 +32,19 @@ void tier_copy_list_store(struct record_list *records, const struct image *image
 void tier_restore_source_store(struct record_list *records, const struct image *image, struct uuid topic_id,
                                struct restore_source source);
 
+/* Stores or, without `present`, removes it. It is held or listed as its `listed_ms` says. A held one is identified by
+ * its start, and a listed one by its cause, start and backup. */
+void tier_removal_store(struct record_list *records, const struct image *image, struct topic_partition partition,
+                        const struct removal *removal, bool present);
+/* For tier_restored_removal. */
+void tier_restored_removal_store(struct record_list *records, const struct image *image,
+                                 struct topic_partition partition, const struct removal *removal);
+/* `partition` is -1 for a notice about the whole topic. */
+void tier_notice_store(struct record_list *records, const struct image *image, enum backup_notice kind,
+                       struct string topic, int32_t partition, struct string text);
+/* Removes the notices, or as many as fit into a metadata batch. */
+void tier_notices_clear(struct record_list *records, const struct image *image);
+
 /* For tier_was_turned_off. */
 void tier_turned_off_store(struct record_list *records, const struct image *image, struct uuid topic_id);
 /* For tier_was_used. A topic needs this before anything else is stored under its id. */

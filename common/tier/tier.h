@@ -163,7 +163,9 @@ enum tier_operation {
      * whole copies that were the newest at that time (earlier_copies.h). Needs Read on the topic and Create on the new
      * name. POLICY_VIOLATION: it has no such copy, the time is in the future, or the copies do not fit on the disks
      * (unless skip_space_check). Else CreateTopics' errors. A request that is sent again succeeds again if it has a
-     * request_id; any other finds that the name exists. */
+     * request_id; any other finds that the name exists. With `removal`, the new topic gets the records of that removal
+     * instead. RESOURCE_NOT_FOUND: there is none of that name. OFFSET_NOT_AVAILABLE: its backup is being made, so
+     * repeat the request. */
     TIER_RESTORE,
     TIER_OPERATION_COUNT
 };

@@ -1,6 +1,7 @@
 /* See utc.h. */
 #include "common/trace/utc.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -29,4 +30,14 @@ bool utc_read(const char **at, const char *format, int64_t *ms)
     *ms = (minute + seconds) * 1000;
     *at = end;
     return true;
+}
+
+char *utc_write(int64_t ms, const char *format, char *text, size_t size)
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm utc;
+    const size_t length = ms >= 0 && gmtime_r(&seconds, &utc) != NULL ? strftime(text, size, format, &utc) : 0;
+
+    (void)(length > 0 ? snprintf(text + length, size - length, ".%03dZ", (int)(ms % 1000)) : snprintf(text, size, "-"));
+    return text;
 }

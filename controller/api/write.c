@@ -3,9 +3,8 @@
  * What takes long to decide is decided on a worker, one at a time, while the loop goes on with other writes. If one of
  * them changed what the decision was made on, it is made anew.
  *
- * A deletion that waits for a backup is decided again until that has ended. */
+ * A deletion that waits for a backup is decided again until that has ended, and fails if its time is up. */
 #include "controller/api/api.h"
-#include "controller/store/keeper.h"
 
 #include "common/base/assert.h"
 #include "common/base/integers.h"
@@ -34,7 +33,7 @@ struct api_pending {
     struct mutation_budget mutations;
     struct backup_wait backup_wait;
     struct env_timer retry;  /* while that waits */
-    bool held;               /* this controller repeats the decision meanwhile, and not a node */
+    uint64_t held_until_ns;  /* until then this controller repeats the decision; 0: a node does */
     struct bytes first_ids;  /* of the request's topics in the first decision that waits */
     bool slow;
     /* For one that takes long to decide. */
@@ -118,9 +117,15 @@ static void await_backup(struct api_pending *pending)
         request->pins.offset = pending->backup_wait.since_offset;
         pending->before = arena_mark(&request->arena); /* so that the ids outlast this decision */
     }
-    if (!pending->held || rpc_request_is_deserted(request)) {
+    if (pending->held_until_ns == 0 || rpc_request_is_deserted(request)) {
         request->audited = false;
         api_fail(request, ERROR_NOT_CONTROLLER);
+        return;
+    }
+    if (env_now_ns(request->env) >= pending->held_until_ns) {
+        request->api->response.init(request->response);
+        rpc_answer_failure(request, ERROR_KAFKA_STORAGE_ERROR, BACKUP_WAIT_TEXT);
+        rpc_request_complete(request);
         return;
     }
     request->handler_state = pending;
@@ -205,10 +210,6 @@ static void begin(struct api_pending *pending)
     }
     if (pending->kind->timeout_ms != NULL) {
         pending->backup_wait.waiting = false;
-        /* In a rolling restart a leader may not upload until the controller confirms it. That time does not count. */
-        pending->backup_wait.waited_ms = int64_min(
-            request->pins.waited_ms + (int64_t)((env_now_ns(machine->env) - request->received_ns) / NS_PER_MS),
-            store_keeper_trusted_ms(machine->keeper));
         pending->backup_wait.topic_ids = request->pins.offset > 0 ? request->pins.ids : (struct bytes){0};
         pending->decision.backup_wait = &pending->backup_wait;
     }
@@ -378,16 +379,19 @@ static void attempt_again(void *context)
     attempt(pending);
 }
 
-/* The wait takes half of the request's timeout at most, so that the deletion is still answered in time. */
+/* The wait ends before the request's timeout, so that the client learns that nothing was deleted. */
 static void begin_backup_wait(struct api_pending *pending, int32_t timeout_ms)
 {
     const struct rpc_request *request = pending->request;
     const bool shared = api_is_shared(request);
+    const int64_t limit_ms = timeout_ms > 0 ? int64_min(timeout_ms - (timeout_ms / 10),
+                                                        shared ? BACKUP_WAIT_MS : BACKUP_WAIT_MAX_MS)
+                                            : BACKUP_WAIT_MS;
 
-    pending->held = !shared || forwarder_has_passed(request);
+    if (!shared || forwarder_has_passed(request)) {
+        pending->held_until_ns = request->received_ns + ((uint64_t)limit_ms * NS_PER_MS);
+    }
     pending->backup_wait = (struct backup_wait){
-        .limit_ms = timeout_ms > 0 ? int64_min(timeout_ms / 2, shared ? BACKUP_WAIT_MS : BACKUP_WAIT_MAX_MS)
-                                   : BACKUP_WAIT_MS,
         .since_offset =
             request->pins.offset > 0 ? request->pins.offset : image_offset(machine_newest(api_machine(request)))};
     env_timer_init(&pending->retry, attempt_again, pending);

@@ -21,10 +21,7 @@ struct log_ends;
 /* Lets a deletion of topics wait for their backups (tier/final_backup.h). The decision is made again until it is no
  * longer `waiting`. */
 struct backup_wait {
-    int64_t limit_ms;
-    /* The request has waited for `waited_ms`, since the metadata was at `since_offset`. */
-    int64_t waited_ms;
-    int64_t since_offset;
+    int64_t since_offset;   /* of the metadata when the request arrived */
     struct bytes topic_ids; /* of a struct topic_pins, from the first decision; empty during that one */
     bool waiting; /* the result: nothing is deleted yet, and the response is not to be sent */
 };

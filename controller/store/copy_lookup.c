@@ -7,6 +7,7 @@
 #include "common/tier/copies.h"
 #include "common/tier/stored.h"
 #include "common/trace/trace.h"
+#include "controller/state/tier/final_backup.h"
 
 /* The partitions whose choices are committed together. */
 #define LOOKUPS_AT_ONCE THRESHOLD("store.lookups_at_once", (size_t)64, 1, 2)
@@ -68,6 +69,38 @@ static enum status lookup_fence(const struct copy_lookup *lookup, const struct s
     return store_status_is_transient(status) ? status : STATUS_OK;
 }
 
+/* Narrows the manifest, which is not stored again, to the offsets of a removal. If it has none of them, the partition
+ * gets no backup. The replicas find the outcomes of transactions in the rest of the backup. */
+static void narrow_to_removal(struct whole_copy *copy, const struct removal *removal)
+{
+    struct manifest *manifest = &copy->manifest;
+    struct object_list *objects = &manifest->objects;
+    const int64_t start = int64_max(manifest->start_offset, removal->start);
+    const int64_t end = int64_min(manifest->end_offset, removal->end);
+
+    if (start >= end || objects->count == 0) {
+        manifest_deinit(manifest);
+        *copy = (struct whole_copy){0};
+        return;
+    }
+    const uint32_t first = object_list_find(objects, start);
+
+    objects->count = object_list_find(objects, end - 1) + 1 - first;
+    memmove(objects->entries, objects->entries + first, objects->count * sizeof(*objects->entries));
+    manifest->open_count = end < manifest->end_offset ? 0 : manifest->open_count;
+    manifest->start_offset = start;
+    manifest->end_offset = end;
+}
+
+/* The time from before which the partition gets its newest backup; 0: any time, or it gets none of a removal. */
+static int64_t wanted_before_ms(const struct image *image, struct topic_partition partition)
+{
+    struct removal removal;
+
+    return tier_restored_removal(image, partition, &removal) ? removal.backup_ms + 1
+                                                             : tier_restore_source(image, partition.topic_id).before_ms;
+}
+
 /* The leaders of a restored topic's original go on making copies, so they are not fenced. A restore passes over damaged
  * copies, because it replaces nothing, and reports that. */
 static enum status lookup_partition(const struct copy_lookup *lookup, struct store *store, struct store_call *call,
@@ -80,14 +113,25 @@ static enum status lookup_partition(const struct copy_lookup *lookup, struct sto
                                             .partition = found->partition.index,
                                             .copy = true};
     const struct rejected_copy rejected = tier_rejected_copy(lookup->image, found->partition);
+    const int64_t before_ms = wanted_before_ms(lookup->image, found->partition);
     const struct whole_copy_filter filter = {.strict = !restores,
-                                             .before_ms = rejected.written_ms > 0 ? rejected.written_ms
-                                                                                  : source.before_ms,
+                                             .before_ms = rejected.written_ms > 0 ? rejected.written_ms : before_ms,
                                              .damaged_object = rejected.object};
     const enum status status = restores ? STATUS_OK : lookup_fence(lookup, &location, store, call);
 
     found->copy = (struct whole_copy){0};
-    return status == STATUS_OK ? whole_copy_find(store, call, lookup->image, &location, filter, &found->copy) : status;
+    if (status != STATUS_OK || (source.of_removal && before_ms == 0)) {
+        return status;
+    }
+    struct removal removal;
+    const enum status result = whole_copy_find(store, call, lookup->image, &location, filter, &found->copy);
+
+    if (result == STATUS_OK && tier_restored_removal(lookup->image, found->partition, &removal)) {
+        /* A backup that was passed over on the way to the removal's own is no fault of that one. */
+        found->copy.skipped = 0;
+        narrow_to_removal(&found->copy, &removal);
+    }
+    return result;
 }
 
 static enum status lookup_work(struct store_task *task)
@@ -173,6 +217,9 @@ static bool lists_newer_copy(const struct image *image, struct topic_partition p
         tier_copy_list(image, restores ? (struct topic_partition){source.topic_id, partition.index} : partition);
     struct tier_copy listed;
 
+    if (source.of_removal) {
+        return wanted_before_ms(image, partition) - 1 > written_ms;
+    }
     return copy_list_choose(&list, restores ? source.before_ms : INT64_MAX, &listed) && listed.written_ms > written_ms;
 }
 
@@ -220,6 +267,9 @@ static void lookup_record(const struct decision *decision, const struct found_co
     const bool passed_over = rejected || lists_newer_copy(decision->image, found->partition, manifest->written_ms);
     const struct chosen_copy chosen = describe_choice(&found->copy, start.offset, passed_over);
 
+    if (passed_over) {
+        final_backup_note_damage(decision, found->partition);
+    }
     tier_download_store(decision->records, decision->image, found->partition, &download, &chosen);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),
                T_INT("end", manifest->end_offset), T_INT("copied_ms", manifest->written_ms),

@@ -538,11 +538,6 @@ void store_keeper_destroy(struct store_keeper *keeper)
     }
 }
 
-int64_t store_keeper_trusted_ms(const struct store_keeper *keeper)
-{
-    return keeper != NULL ? store_owner_trusted_ms(keeper->owner) : INT64_MAX;
-}
-
 struct store_keeper_status store_keeper_status(const struct store_keeper *keeper)
 {
     if (keeper == NULL) {

@@ -31,7 +31,5 @@ void store_keeper_stop(struct store_keeper *keeper, void (*done)(void *context),
 void store_keeper_destroy(struct store_keeper *keeper);
 
 struct store_keeper_status store_keeper_status(const struct store_keeper *keeper);
-/* See store_owner_trusted_ms. INT64_MAX for NULL. */
-int64_t store_keeper_trusted_ms(const struct store_keeper *keeper);
 
 #endif

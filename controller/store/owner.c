@@ -592,16 +592,6 @@ bool store_owner_is_confirmed(const struct store_owner *owner)
     return owner->machine->active && owner->term.confirmed;
 }
 
-int64_t store_owner_trusted_ms(const struct store_owner *owner)
-{
-    const uint64_t now_ns = owner_now(owner);
-
-    if (owner->term.trusted_ns == 0 || owner->failures > 0) {
-        return INT64_MAX;
-    }
-    return now_ns > owner->term.trusted_ns ? (int64_t)((now_ns - owner->term.trusted_ns) / NS_PER_MS) : 0;
-}
-
 const char *store_owner_error(const struct store_owner *owner)
 {
     return owner->machine->active && owner->term.error[0] != '\0' ? owner->term.error : NULL;

@@ -25,9 +25,6 @@ void store_owner_destroy(struct store_owner *owner);
 
 /* Whether this controller may write and delete in the folder. */
 bool store_owner_is_confirmed(const struct store_owner *owner);
-/* For how long the wait after this controller's start has been over, during which it confirms no restarted node. 0: it
- * goes on. INT64_MAX: there was none, or the store fails. */
-int64_t store_owner_trusted_ms(const struct store_owner *owner);
 /* Why the active controller's last check has failed; NULL: it has not. Borrowed for the turn. */
 const char *store_owner_error(const struct store_owner *owner);
 /* Whether a cluster that was given up at the wall-clock time `since_ms` has had its time to return. That is as long as

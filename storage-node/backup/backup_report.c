@@ -8,8 +8,6 @@
 #include "storage-node/tier/tier.h"
 #include "wire/describe_cluster.h"
 
-#include <stdio.h>
-
 void backups_watch_metadata(struct backups *backups)
 {
     const struct shard *shard = backups->shard;
@@ -70,25 +68,7 @@ const char *backups_obstacle(const struct shard *shard)
 void backups_note_damage(struct backups *backups, const struct partition *partition)
 {
     backups->damaged++;
-    backups->damage = (struct backup_damage){.partition = partition->index,
-                                             .generation = tier_ownership_of(backups->shard->image).generation};
-    (void)snprintf(backups->damage.topic, sizeof(backups->damage.topic), "%s", partition->topic->name);
     trace_error("backup_damaged", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index));
-}
-
-/* A new backup does not end this notice, because whatever has removed the object may remove the next one. It is not
- * Unhealthy: the leader replaces the backup by itself, and a rolling restart does no harm meanwhile. */
-static void report_damage(const struct backups *backups, struct problems *problems)
-{
-    const struct backup_damage *damage = &backups->damage;
-
-    if (damage->topic[0] != '\0' && damage->generation == tier_ownership_of(backups->shard->image).generation &&
-        !problems_have(problems, PROBLEM_BACKUP_DAMAGED)) {
-        problems_add(problems, PROBLEM_BACKUP_DAMAGED,
-                     "an object of a backup of %s-%d is missing or damaged: remove bucket rules that expire objects, "
-                     "then run millrace store repair and millrace store backup",
-                     damage->topic, damage->partition);
-    }
 }
 
 void backups_find_problems(const struct backups *backups, struct problems *problems)
@@ -98,7 +78,6 @@ void backups_find_problems(const struct backups *backups, struct problems *probl
     const char *why = backups_obstacle(shard);
     const char *what = NULL;
 
-    report_damage(backups, problems);
     if (status.awaits_recopy && !problems_have(problems, PROBLEM_BACKUP_AWAITS_MIRROR)) {
         problems_add(problems, PROBLEM_BACKUP_AWAITS_MIRROR,
                      "a reversed mirror is being copied again, and keeps its previous backup until that is done: see "

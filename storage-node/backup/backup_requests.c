@@ -1,38 +1,21 @@
-/* Backs up what a deletion of a topic or of records waits for (docs/decisions/0098-undoing-mistakes.md). A request for
- * a topic is in the metadata, and so is each partition's answer: the shard works and reports until it sees its own. */
+/* Backs up what the deletion of a topic waits for (docs/decisions/0098-undoing-mistakes.md). The request for
+ * a backup is in the metadata, and so is each partition's answer: the shard works and reports until it sees its own. */
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/tier/tier.h"
 
 #define REQUEST_POLL_NS (20 * NS_PER_MS)
-
-static enum backup_outcome request_advance(struct backups *backups, const struct partition *partition, int64_t request)
-{
-    struct backup_progress progress = {0};
-
-    if (partition_is_tiered(partition)) {
-        tier_upload_now(partition);
-        progress = backups_progress(backups, partition, request);
-    } else if (tier_backup_is_enabled(backups->shard->image, string_of(partition->topic->name))) {
-        progress = copy_removals_before_deletion(&backups->schedules[1], partition, request);
-        progress.failed |= backups_obstacle(backups->shard) != NULL;
-    }
-    if (progress.stored) {
-        return progress.held_back ? BACKUP_HELD_BACK : BACKUP_STORED;
-    }
-    return progress.failed ? BACKUP_FAILED : BACKUP_PENDING;
-}
 
 /* Returns whether the metadata lacks an answer of this node. A partition that it is about to open or lead counts. */
 static bool request_serve(struct backups *backups, const struct topic_image *topic, bool may_report)
 {
     struct shard *shard = backups->shard;
     struct topic_partition key = {topic_image_id(topic), 0};
-    const int64_t request = tier_backup_request_of(shard->image, key.topic_id).offset;
+    const struct backup_request request = tier_backup_request_of(shard->image, key.topic_id);
     struct partition_image row;
     bool owed = false;
 
     for (; topic_image_partition(topic, key.index, &row); key.index++) {
-        if (row.leader != shard->node_id || tier_backup_outcome(shard->image, key, request) != BACKUP_PENDING) {
+        if (row.leader != shard->node_id || tier_backup_outcome(shard->image, key, request.offset) != BACKUP_PENDING) {
             continue;
         }
         const struct partition *partition = replica_set_find(&shard->replicas, key.topic_id, key.index);
@@ -41,11 +24,15 @@ static bool request_serve(struct backups *backups, const struct topic_image *top
         if (partition == NULL || partition->state != PARTITION_ONLINE || !partition->role.leader) {
             continue;
         }
-        const struct tier_backup_report report = {.topic_id = key.topic_id,
-                                                  .partition_index = key.index,
-                                                  .leader_epoch = partition->role.leader_epoch,
-                                                  .request = request,
-                                                  .outcome = (int8_t)request_advance(backups, partition, request)};
+        if (partition_is_tiered(partition)) {
+            tier_upload_now(partition);
+        }
+        const struct tier_backup_report report = {
+            .topic_id = key.topic_id,
+            .partition_index = key.index,
+            .leader_epoch = partition->role.leader_epoch,
+            .request = request.offset,
+            .outcome = (int8_t)copy_removals_before_deletion(backups, partition, request)};
 
         if (report.outcome != BACKUP_PENDING && may_report) {
             tier_send_backup_report(shard, &report);

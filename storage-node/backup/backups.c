@@ -3,12 +3,14 @@
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/server/shard/service.h"
 
-void backups_create(struct shard *shard, void (*report_end)(struct shard *shard, const struct partition *partition))
+void backups_create(struct shard *shard, void (*report_end)(struct shard *shard, const struct partition *partition),
+                    bool (*needs_room)(const struct shard *shard, const struct partition *partition))
 {
     struct backups *backups = memory_alloc_zero(1, sizeof(*backups));
 
     backups->shard = shard;
     backups->report_end = report_end;
+    backups->needs_room = needs_room;
     copy_schedule_init(&backups->schedules[0], backups, true);
     copy_schedule_init(&backups->schedules[1], backups, false);
     copy_downloads_init(backups);

@@ -11,8 +11,10 @@
 #include "storage-node/tier/report.h"
 
 /* The hooks of node/components.h. `report_end` tells the controllers where the log of a leaderless partition ends, and
- * begins by asking backups_withhold_end. Without a store the component has no timer and starts no work. */
-void backups_create(struct shard *shard, void (*report_end)(struct shard *shard, const struct partition *partition));
+ * begins by asking backups_withhold_end. `needs_room` is as in struct backup_cover. Without a store the component has
+ * no timer and starts no work. */
+void backups_create(struct shard *shard, void (*report_end)(struct shard *shard, const struct partition *partition),
+                    bool (*needs_room)(const struct shard *shard, const struct partition *partition));
 void backups_stop(struct shard *shard);
 bool backups_idle(const struct shard *shard);
 void backups_destroy(struct shard *shard);
@@ -22,25 +24,8 @@ void backups_on_image(struct shard *shard);
  * again when that is settled. The election waits for every replica's report. */
 bool backups_withhold_end(struct backups *backups, const struct partition *partition);
 
-/* The backup that precedes one partition's DeleteRecords. The caller zeroes it, and sets the first three fields. */
-struct trim_backup {
-    int64_t offset;    /* the first record that stays */
-    int64_t end;       /* the copy must have the records below this offset, which is at most the high watermark */
-    bool manual;       /* otherwise it gets no copy if the partition is trimmed routinely, as by Kafka Streams */
-    uint64_t since_ns; /* of the first call */
-    int64_t copied_ms; /* with BACKUP_STORED: when that copy was written, ... */
-    int64_t kept_ms;   /* ... and until when it stays at least */
-};
-
-/* For an online partition with remote.backup.enable that the shard leads. Starts the copy if one is needed. Repeat the
- * call while it returns BACKUP_PENDING, or give up. */
-enum backup_outcome backups_before_trim(struct backups *backups, const struct partition *partition,
-                                        struct trim_backup *trim);
-
-/* As `removable_end` in struct replica_set_options, for any online partition. Starts the copy if one is needed.
- * `lacks_space`: the disk of one of the replicas is full. */
-int64_t backups_removable_end(struct backups *backups, const struct partition *partition, int64_t end,
-                              bool lacks_space);
+/* As `backup_cover` in struct replica_set_options. */
+struct backup_cover backups_cover(struct backups *backups, const struct partition *partition);
 
 struct backups_status {
     /* The longest time since a partition that the shard leads was last known to be fully copied, or since the shard has
@@ -61,7 +46,7 @@ struct backup_progress backups_progress(const struct backups *backups, const str
                                         int64_t request);
 /* Whether the cluster is a guest, or the backup of the metadata or a copy by this shard is overdue. */
 bool backups_have_stopped(const struct backups *backups);
-/* Adds the problems of backups and uploads that are overdue, damaged or waiting, unless another shard has. */
+/* Adds the problems of backups and uploads that are overdue or waiting, unless another shard has. */
 void backups_find_problems(const struct backups *backups, struct problems *problems);
 /* On any thread: whether the last copy of a partition has failed. */
 bool backups_are_failing(const struct backups *backups);

@@ -1,12 +1,11 @@
 /* What the files of this folder share: backups.c is the component, copy_schedule.c decides when a partition is copied,
- * copy_removals.c asks for copies before records are removed, copy_upload.c makes one copy, copy_download.c restores
+ * copy_removals.c asks for the copies of removed records, copy_upload.c makes one copy, copy_download.c restores
  * partitions, backup_requests.c answers the deletions that wait for a backup, and backup_report.c reports what is
  * late or damaged. */
 #ifndef BACKUP_BACKUPS_PRIVATE_H
 #define BACKUP_BACKUPS_PRIVATE_H
 
 #include "common/base/assert.h"
-#include "common/metadata/topic_name.h"
 #include "common/metadata/topic_partition.h"
 #include "common/store/manifest.h"
 #include "common/store/task.h"
@@ -27,37 +26,33 @@ struct copy_upload {
     struct copy_history *history; /* borrowed until `done`, and used on a worker */
     bool erase; /* remove the partition's copies instead */
     bool accepts_loss; /* go on despite `lacks_records` */
-    /* Whether to remove what is no longer needed, before and after the copy. That reads the retained manifests that
-     * `history` lacks, and otherwise only the newest is read. An erasure needs the first. */
-    bool prunes_before;
-    bool prunes_after;
+    bool prunes_before; /* it removes what is no longer needed before the copy, and not only afterwards */
+    bool checks_only;   /* the newest copy is up to date, so no new one is made unless a part of it is lost */
     int64_t retention_ms; /* for how long a copy stays after the next one was written */
-    int64_t removal_end;  /* the records below it are about to be removed, so the copy notes their open transactions */
-    int64_t stored_ms;    /* when the newest copy that this leader has stored was written; 0: there is none */
-    bool checks_only;     /* that copy is up to date, so no new one is made unless the store has lost a part of it */
     int64_t damaged_object; /* tier_damaged_object: if the previous copy has it, none of its objects is reused */
     /* Called once, never inside copy_upload_start. CLOSED: the shard stops, has lost the leadership, or has truncated
      * the log. Otherwise `task.call.problem` explains a failure. */
     void (*done)(struct copy_upload *upload, enum status status);
     /* Called after a transient failure of the store, likewise explained, which the copy outlasts. */
     void (*delayed)(struct copy_upload *upload);
-    /* Called when the newest copy turns out to be lost or damaged, before it is replaced. */
-    void (*invalidated)(struct copy_upload *upload);
+    /* Called when a copy turns out to be lost, before a new one is made. `kept` has those that remain. */
+    void (*found_loss)(struct copy_upload *upload);
     /* Called when the object that begins at `offset` is in the store. */
     void (*advanced)(struct copy_upload *upload, int64_t offset);
 
     struct store_task task;
     bool running;
-    bool confirmed;      /* after a success: `checks_only` has found the copy whole, and the results below are unset */
+    bool confirmed;      /* after a success: `checks_only` has found the newest copy whole */
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
-    struct copy_list kept; /* after a success, without `current_ms`; only the newest copy without `prunes_after` */
-    int64_t start_offset;  /* likewise: of the copy */
-    int64_t cut_end;       /* likewise: as in struct copy_target */
+    struct copy_list kept; /* after a success, without `current_ms` and the policy */
 
     /* Private. */
     struct buffer inherited; /* of struct store_name: the folders of former ids and clusters that may be erased */
     struct store_location location;
+    struct copy_list listed; /* in the metadata */
+    bool was_restored;       /* the cluster, from the store */
+    bool lost;               /* the store lacks a part of a copy that is listed or remembered */
     struct manifest previous; /* the newest complete copy; empty if there is none */
     int32_t previous_epoch;   /* of its writer; -1 without one, or if its records may have been replaced */
     struct manifest next;
@@ -69,7 +64,6 @@ struct copy_upload {
     bool last;                 /* the slice reaches the high watermark */
     bool before_cut;           /* the log had records that a reversal discards, when `next` was begun */
     bool distrusts;            /* `previous` has `damaged_object` */
-    bool extends;              /* `next` continues `previous`, under its time */
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     bool pinned;               /* a restore is reading the topic's copies */
     int64_t expired_ms;        /* copies that were replaced before this time go, except for the newest ones */
@@ -115,10 +109,10 @@ void copy_schedule_begin(struct copy_schedule *schedule);
 void copy_schedule_stop(struct copy_schedule *schedule);
 void copy_schedule_deinit(struct copy_schedule *schedule);
 bool copy_schedule_is_idle(const struct copy_schedule *schedule);
-/* Has a backed-up partition that the shard leads copied for the deletion of its topic, whose request is at this offset.
- * Repeat the call until the result is `stored` or `failed`. `held_back`: a transaction has stayed open. */
-struct backup_progress copy_removals_before_deletion(struct copy_schedule *schedule, const struct partition *partition,
-                                                     int64_t request);
+/* Has an online partition that the shard leads backed up for the deletion of its topic. Repeat the call while the
+ * result is BACKUP_PENDING. */
+enum backup_outcome copy_removals_before_deletion(struct backups *backups, const struct partition *partition,
+                                                  struct backup_request request);
 /* Includes the schedule's partitions in `copy_age_ms`, `unconfirmed` and `overdue`. */
 void copy_schedule_measure(const struct copy_schedule *schedule, struct backups_status *status);
 struct backup_progress copy_schedule_progress(const struct copy_schedule *schedule, const struct partition *partition,
@@ -142,6 +136,7 @@ bool copy_downloads_add(struct backups *backups, const struct partition *partiti
 struct backups {
     struct shard *shard;
     void (*report_end)(struct shard *shard, const struct partition *partition);
+    bool (*needs_room)(const struct shard *shard, const struct partition *partition);
     struct buffer deferred; /* of struct topic_partition: reports that wait for the next image */
     struct copy_schedule schedules[2];
     struct copy_downloads downloads;
@@ -150,13 +145,6 @@ struct backups {
     uint64_t failures;
     uint64_t damaged; /* as in struct backups_status */
     bool stopping;
-
-    /* The last backup that was found damaged. It is reported until the store is repaired. */
-    struct backup_damage {
-        char topic[TOPIC_NAME_MAX + 1]; /* empty: none was found */
-        int32_t partition;
-        int32_t generation; /* of the store, when the damage was found */
-    } damage;
 
     struct metadata_watch {
         bool expected;         /* the shard's image is one in which backups are made */
@@ -168,7 +156,7 @@ struct backups {
 
 /* Call for each image. */
 void backups_watch_metadata(struct backups *backups);
-/* Counts, logs and reports that an object of one of the partition's backups is missing or damaged. */
+/* Counts and logs that an object of one of the partition's backups is missing or damaged. */
 void backups_note_damage(struct backups *backups, const struct partition *partition);
 /* The callback of `request_timer`; `context` is the struct backups. */
 void backups_serve_requests(void *context);

@@ -5,8 +5,11 @@
  * abort the copy's open transactions, so any of them can be elected and the others have nothing to truncate.
  *
  * If the copy of a restored topic is damaged, the controller chooses an older one. A log may then hold a part of the
- * rejected copy, so each process empties it once. */
+ * rejected copy, so each process empties it once.
+ *
+ * The download of a removal ends before its copy does. It then reads on only for the markers of open transactions. */
 #include "common/base/crc32c.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/restore.h"
@@ -15,6 +18,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/backup/backups_private.h"
 #include "storage-node/backup/offset_caps.h"
+#include "storage-node/backup/removal_range.h"
 #include "storage-node/log/aging/log_append_times.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/log_dirs/directories.h"
@@ -59,7 +63,9 @@ struct copy_download {
     const char *spared;   /* the log directory whose free space is checked; NULL: none */
     uint64_t reserved;    /* its part of `reserved_bytes` in struct worker_share */
     int64_t object;       /* whole_copy_object_digest of the object that was read last */
-    int64_t offset;       /* the log's end */
+    int64_t end;          /* of the records that the partition gets */
+    int64_t log_end;      /* when the task began */
+    int64_t offset;       /* the log's end, or past `end` the next offset to search for markers */
     struct buffer result; /* batches from there on */
 };
 
@@ -160,6 +166,9 @@ static enum status download_work(struct store_task *task)
                           SPARED_PERCENT, download->spared);
     }
     status = download_chunk(download, index, &chunk);
+    if (status == STATUS_OK && download->offset < download->end) {
+        status = envelope_explain(&task->call, name, removal_range_cut(&chunk, download->end));
+    }
     if (status == STATUS_OK) {
         status = offset_caps_apply(download->image, topic_image_name(topic), buffer_bytes(&chunk), &download->result);
     }
@@ -219,6 +228,7 @@ static void download_drop_memory(struct copy_download *download)
     download_reserve(download, 0);
     manifest_deinit(&download->manifest);
     download->loaded = false;
+    download->offset = 0;
     object_footer_deinit(&download->footer);
     buffer_deinit(&download->result);
     buffer_init(&download->result);
@@ -339,6 +349,25 @@ static void download_abort_transactions(struct copy_download *download, struct p
     memory_free(markers);
 }
 
+/* Appends the markers in `result` that decide open transactions. A restarted node finds the same ones again. */
+static void download_append_outcomes(struct copy_download *download, struct partition *partition)
+{
+    const size_t count = partition_log_copied_transactions(partition->log, download->end, NULL, 0);
+    struct outcome_search search = {.open = memory_alloc_zero(count + 1, sizeof(*search.open)),
+                                    .open_count = count,
+                                    .from = download->offset,
+                                    .log_end = download->log_end,
+                                    .leader_epoch = partition_log_latest_epoch(partition->log)};
+    struct buffer markers = {0};
+
+    (void)partition_log_copied_transactions(partition->log, download->end, search.open, count);
+    removal_range_find_outcomes(&search, buffer_bytes(&download->result), &markers);
+    download->offset = search.from > download->offset ? search.from : download->manifest.end_offset;
+    download_append(download, partition, buffer_bytes(&markers));
+    buffer_deinit(&markers);
+    memory_free(search.open);
+}
+
 static struct partition *download_partition(const struct copy_download *download)
 {
     return replica_set_find(&download->backups->shard->replicas, download->key.topic_id, download->key.index);
@@ -348,14 +377,14 @@ static struct partition *download_partition(const struct copy_download *download
 static void download_report_damage(const struct copy_download *download)
 {
     const struct shard *shard = download->backups->shard;
+    const bool restores = !uuid_is_zero(tier_restore_source(shard->image, download->key.topic_id).topic_id);
 
-    if (!uuid_is_zero(tier_restore_source(shard->image, download->key.topic_id).topic_id)) {
-        tier_send_backup_report(shard, &(struct tier_backup_report){.topic_id = download->key.topic_id,
-                                                                    .partition_index = download->key.index,
-                                                                    .leader_epoch = download->leader_epoch,
-                                                                    .request = -1,
-                                                                    .damaged_object = download->object});
-    }
+    tier_send_backup_report(shard, &(struct tier_backup_report){.topic_id = download->key.topic_id,
+                                                                .partition_index = download->key.index,
+                                                                .leader_epoch = download->leader_epoch,
+                                                                .request = -1,
+                                                                .found_damage = true,
+                                                                .damaged_object = restores ? download->object : 0});
 }
 
 static void download_done(struct store_task *task, enum status status)
@@ -383,14 +412,18 @@ static void download_done(struct store_task *task, enum status status)
         download_fail(download, task->call.problem);
     } else if (partition != NULL && partition->state == PARTITION_ONLINE && !partition->held &&
                partition->role.leader_id < 0 && partition->role.leader_epoch == download->leader_epoch &&
-               partition_log_end_offset(partition->log) == download->offset) {
-        download_append(download, partition, buffer_bytes(&download->result));
+               partition_log_end_offset(partition->log) == download->log_end) {
+        if (download->log_end < download->end) {
+            download_append(download, partition, buffer_bytes(&download->result));
+        } else {
+            download_append_outcomes(download, partition);
+        }
     } else {
         env_timer_start(download->backups->shard->env, &download->timer, 0);
     }
 }
 
-static void download_fetch(struct copy_download *download, const struct restored_partition *restored, int64_t offset)
+static void download_fetch(struct copy_download *download, const struct restored_partition *restored, int64_t log_end)
 {
     struct shard *shard = download->backups->shard;
 
@@ -403,7 +436,9 @@ static void download_fetch(struct copy_download *download, const struct restored
     } else if (!store_name_set(&download->name, restored->copy)) {
         download_fail(download, "the metadata names no valid backup");
     } else {
-        download->offset = offset;
+        download->end = restored->end_offset;
+        download->log_end = log_end;
+        download->offset = log_end < download->end ? log_end : int64_max(download->offset, download->end);
         download->image = image_ref(shard->image);
         download->task =
             (struct store_task){.work = download_work, .done = download_done, .attempts_max = STORE_ATTEMPTS};
@@ -472,7 +507,8 @@ static void download_continue(void *context)
                (end < restored.end_offset && partition_log_start_offset(partition->log) != restored.first_offset)) {
         /* In the second case the log is new, or a power failure has taken its first segments. */
         download_restart(download, partition, restored.first_offset);
-    } else if (end < restored.end_offset || !download->loaded) {
+    } else if (end < restored.end_offset || !download->loaded ||
+               int64_max(download->offset, restored.end_offset) < download->manifest.end_offset) {
         download->spared = uuid_is_zero(tier_restore_source(shard->image, download->key.topic_id).topic_id)
                                ? NULL
                                : directories_path(shard->service->directories, partition->directory);

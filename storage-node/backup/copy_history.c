@@ -41,14 +41,19 @@ void copy_history_deinit(struct copy_history *history)
 
 struct tier_copy copy_figures(const struct manifest *manifest)
 {
-    struct tier_copy copy = {.written_ms = manifest->written_ms,
-                             .records = manifest->end_offset - manifest->start_offset,
-                             .bytes = (int64_t)manifest_bytes(manifest)};
+    return (struct tier_copy){.written_ms = manifest->written_ms,
+                              .records = manifest->end_offset - manifest->start_offset,
+                              .bytes = (int64_t)manifest_bytes(manifest)};
+}
 
-    for (uint32_t i = 0; i < manifest->open_count; i++) {
-        copy.undecided += manifest->open[i].aborted;
+bool copy_history_has(const struct copy_history *history, int64_t written_ms)
+{
+    for (uint32_t i = 0; i < history->copy_count; i++) {
+        if (history->copies[i].written_ms == written_ms) {
+            return true;
+        }
     }
-    return copy;
+    return false;
 }
 
 static uint64_t item_digest(const struct inventory_item *item)
@@ -69,7 +74,8 @@ static void walk_recall(struct walk *walk)
 
         walk->uses[i] = (struct item_use){.before = known ? before->objects[found++].copy : NO_COPY, .after = NO_COPY};
     }
-    for (size_t i = 0; i < inventory->count && found < before->object_count; i++) {
+    walk->survey->vanished = found < before->object_count;
+    for (size_t i = 0; i < inventory->count && walk->survey->vanished; i++) {
         walk->uses[i].before = NO_COPY;
     }
     for (uint32_t i = 0; i < before->copy_count; i++) {
@@ -77,14 +83,14 @@ static void walk_recall(struct walk *walk)
     }
 }
 
-/* Adds the backup whose manifest is the item `at`, unless the next newer one has extended it. `manifest` is NULL for a
+/* Adds the backup whose manifest is the item `at`, unless a newer manifest has its time. `manifest` is NULL for a
  * remembered backup, whose objects walk_finish marks. */
 static void walk_add(struct walk *walk, size_t at, struct tier_copy copy, const struct manifest *manifest)
 {
     const struct store_inventory *inventory = walk->survey->inventory;
     const uint32_t index = walk->after.copy_count;
 
-    if (index > 0 && copy.written_ms == walk->after.copies[index - 1].written_ms && copy.undecided > 0) {
+    if (index > 0 && copy.written_ms == walk->after.copies[index - 1].written_ms) {
         return;
     }
     walk->after.copies[walk->after.copy_count++] = copy;
@@ -98,9 +104,10 @@ static void walk_add(struct walk *walk, size_t at, struct tier_copy copy, const 
 
         use->after = use->after == NO_COPY ? index : use->after;
     }
-    if (index == 0 || walk->survey->all) {
-        copy_list_add(&walk->survey->list, copy);
+    if (index == 0 && manifest != NULL) {
+        walk->survey->list.end_offset = manifest->end_offset;
     }
+    copy_list_add(&walk->survey->list, copy);
 }
 
 /* Adds or skips the backup whose manifest is the item `at`, by that manifest's contents. */
@@ -138,7 +145,7 @@ static enum status walk_visit(struct walk *walk, size_t at, struct store *store,
         return STATUS_OK;
     }
     if (remembered == NO_COPY) {
-        return first || survey->all ? walk_read(walk, at, key.epoch, store, call) : STATUS_OK;
+        return walk_read(walk, at, key.epoch, store, call);
     }
     walk->heirs[remembered] = walk->after.copy_count;
     walk->uses[at].before = NO_COPY; /* the manifest itself is not inherited */

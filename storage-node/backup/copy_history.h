@@ -24,7 +24,6 @@ void copy_history_deinit(struct copy_history *history);
 /* The caller sets the first group of fields, and zeroes the others. */
 struct copy_survey {
     const struct store_inventory *inventory; /* of the partition's folder of backups */
-    bool all;             /* otherwise only the newest complete backup is wanted, and `kept` must not be relied on */
     int64_t expired_ms;   /* backups that were replaced before this time go, except for the newest ones */
     const char *own_name; /* of a manifest that the caller has just stored, which is not read back; may be NULL */
     const struct manifest *own;
@@ -32,7 +31,8 @@ struct copy_survey {
     bool *kept;              /* a cleared flag for each item of the inventory; set for those that stay */
 
     int32_t newest_epoch;  /* of the writer of `newest`; -1: there is no complete backup */
-    struct copy_list list; /* the backups that stay; without `all`, only the newest */
+    struct copy_list list; /* the backups that stay, with the end of the newest if it was read */
+    bool vanished;         /* an object of the history is missing or was rewritten */
     uint32_t skipped;      /* backups that are damaged, incomplete or of a later format */
     bool doubtful;         /* one of those would stay for its retention. That ends when its successor has expired */
 };
@@ -41,7 +41,9 @@ struct copy_survey {
 MUST_USE enum status copy_survey_run(struct copy_survey *survey, struct copy_history *history, struct store *store,
                                      struct store_call *call);
 
-/* The figures of a backup. `undecided` counts the open transactions of which a deletion has removed records. */
+/* Whether the history has the backup that was written at this time. */
+bool copy_history_has(const struct copy_history *history, int64_t written_ms);
+
 struct tier_copy copy_figures(const struct manifest *manifest);
 
 #endif

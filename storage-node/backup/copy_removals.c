@@ -1,198 +1,152 @@
-/* Has a partition backed up before records leave its log (docs/decisions/0098-undoing-mistakes.md).
+/* What removed records wait for, and how the leader gets it (docs/decisions/0098-undoing-mistakes.md).
  *
- *     what removes them                  waits for a copy                 for at most
- *     the deletion of the topic          always                           half of the request's timeout
- *     DeleteRecords                      unless it is routine             likewise
- *     retention and compaction           after a change of their policy,  POLICY_WATCH_MS
- *                                        and before the first copy */
+ *     what removes them             until a checked backup has them
+ *     DeleteRecords, a mirror       they are hidden
+ *     a changed retention           they are hidden
+ *     compaction after a change     it waits
+ *     the reversal of a mirror      it waits, or sets them aside
+ *     the deletion of the topic     it waits, or fails */
 #include "common/base/integers.h"
-#include "common/config/cluster/topic_config.h"
-#include "common/trace/trace.h"
 #include "storage-node/backup/copy_target.h"
-#include "storage-node/server/shard/service.h"
 
-/* The copies that DeleteRecords of other clients than ours may cause between two periodic ones. */
-#define TRIM_COPIES_MAX 3
 /* A deletion gives open transactions so long to end. Those of Kafka Streams take a tenth of a second. */
-#define TRANSACTION_WAIT_NS (2 * NS_PER_SECOND)
+#define TRANSACTION_WAIT_MS 2000
 /* After so long a changed policy counts as intended, and what it removes is ordinary expiry. */
 #define POLICY_WATCH_MS THRESHOLD("backup.policy_watch_ms", INT64_C(3600000), 5000, 60000)
-/* Until then, the pause between two copies equals the age of the change, within these bounds. The second copy lacks
- * records, so the lower bound lets a restarted leader make its first one before (tier_awaits_confirmation). The upper
- * one is less than the default interval of the retention check, which is therefore not delayed. */
-#define POLICY_PAUSE_MIN_MS INT64_C(40000)
-#define POLICY_PAUSE_MAX_MS INT64_C(240000)
-/* A copy that has failed and then stored nothing for so long no longer holds a removal back. */
-#define OUTAGE_MS THRESHOLD("backup.outage_ms", INT64_C(120000), 2000, 20000)
-/* A follower cannot see whether its leader's copy is failing, so it postpones compaction for a shorter time. */
-#define FOLLOWER_WAIT_MS (POLICY_WATCH_MS / 6)
 
-static int64_t elapsed_ms(const struct shard *shard, uint64_t since_ns)
+/* Whether so much time has passed since a moment on a controller's clock. A wrong clock only shortens a wait. */
+static bool has_passed(const struct shard *shard, int64_t since_ms, int64_t duration_ms)
 {
-    return (int64_t)((env_now_ns(shard->env) - since_ns) / NS_PER_MS);
+    const int64_t elapsed_ms = env_wall_ms(shard->env) - since_ms;
+
+    return elapsed_ms >= duration_ms || elapsed_ms <= -duration_ms;
 }
 
-/* The metadata tells a new leader the policy of the last copy, so a restart or an election hides no change. */
-void copy_target_note_policy(struct copy_target *target, const struct shard *shard, const struct partition *partition)
+static struct topic_partition key_of(const struct partition *partition)
 {
-    const struct topic_state *topic = partition->topic;
-
-    if (target->policy == 0) {
-        const struct copy_list list = tier_copy_list(shard->image, target->key);
-
-        target->policy = list.policy != 0 || topic->policy_changed ? list.policy : topic->policy;
-        target->policy_ms = list.policy_ms;
-    }
-    if (target->policy != topic->policy) {
-        target->policy = topic->policy;
-        target->policy_ms = env_wall_ms(shard->env);
-        target->due_ns = 0;
-    }
+    return (struct topic_partition){partition->topic->id, partition->index};
 }
 
-bool copy_target_is_decided(const struct copy_target *target, const struct partition *partition)
+int64_t copy_removals_covered_end(const struct shard *shard, const struct partition *partition, bool urgent_only)
 {
-    if (target->cut_end == 0 || partition->state != PARTITION_ONLINE) {
-        return false;
-    }
-    const int64_t first = partition_log_first_unstable(partition->log, partition->high_watermark);
+    const int64_t unstable = partition_log_first_unstable(partition->log, partition->high_watermark);
+    struct removal held;
+    int64_t end = 0;
 
-    return first < 0 || first >= target->cut_end;
+    for (size_t i = 0; tier_removal_at(shard->image, key_of(partition), REMOVALS_HELD, i, &held); i++) {
+        if ((unstable < 0 || held.end <= unstable) && (held.urgent || !urgent_only)) {
+            end = int64_max(end, held.end);
+        }
+    }
+    return end;
 }
 
-struct backup_progress copy_removals_before_deletion(struct copy_schedule *schedule, const struct partition *partition,
-                                                     int64_t request)
+bool copy_target_is_awaited(const struct copy_target *target, const struct shard *shard,
+                            const struct partition *partition)
 {
+    const struct copy_extent *last = &target->extent;
+
+    return target->deletion > target->request ||
+           copy_removals_covered_end(shard, partition, true) > last->covered_end ||
+           (last->policy != partition->topic->policy &&
+            tier_copy_list(shard->image, target->key).policy != partition->topic->policy) ||
+           (partition_has_doomed_tail(partition) && last->cut_epoch == 0);
+}
+
+/* A backup that cannot begin, for example because a follower is down, does not hold up the way back for long. */
+static enum tail_backup tail_backup_of(const struct copy_target *target, const struct shard *shard,
+                                       const struct partition *partition)
+{
+    const uint64_t idle_ns = env_now_ns(shard->env) - (target->finished ? target->ended_ns : target->whole_ns);
+    struct removal listed;
+
+    for (size_t i = 0; tier_removal_at(shard->image, target->key, REMOVALS_LISTED, i, &listed); i++) {
+        if (listed.cut_epoch == partition->role.mirror.cut_epoch && !listed.gone) {
+            return listed.end >= partition_log_end_offset(partition->log) ? TAIL_BACKED_UP : TAIL_WITHOUT_BACKUP;
+        }
+    }
+    return target->failing || backups_obstacle(shard) != NULL ||
+                   (!target->running && idle_ns > BACKUP_WAIT_MS * NS_PER_MS)
+               ? TAIL_WITHOUT_BACKUP
+               : TAIL_AWAITS_BACKUP;
+}
+
+struct backup_cover backups_cover(struct backups *backups, const struct partition *partition)
+{
+    const struct shard *shard = backups->shard;
+
+    if (!tier_backup_is_enabled(shard->image, string_of(partition->topic->name)) ||
+        !tier_was_used(shard->image, partition->topic->id) || partition_remote(partition) != NULL) {
+        return (struct backup_cover){0};
+    }
+    const struct copy_list list = tier_copy_list(shard->image, key_of(partition));
+    /* Before the first backup, the metadata has no policy that would reveal a change. */
+    const bool changed = list.policy != partition->topic->policy;
+    struct backup_cover cover = {
+        .enabled = true,
+        .watched = changed || (list.policy_ms != 0 && !has_passed(shard, list.policy_ms, POLICY_WATCH_MS)),
+        .end = changed ? 0 : list.end_offset,
+        .needs_room = backups->needs_room(shard, partition),
+        .tail = TAIL_AWAITS_BACKUP};
+
+    if (partition->role.leader && !backups->stopping) {
+        struct copy_schedule *schedule = &backups->schedules[1];
+        struct copy_target *target = copy_target_of(schedule, partition, false);
+
+        if (copy_target_is_awaited(target, shard, partition) ||
+            (cover.needs_room && copy_removals_covered_end(shard, partition, false) > target->extent.covered_end)) {
+            copy_target_queue(schedule, target);
+        }
+        copy_target_report(schedule, target, partition);
+        if (partition_has_doomed_tail(partition)) {
+            cover.tail = tail_backup_of(target, shard, partition);
+        }
+    }
+    return cover;
+}
+
+static struct backup_progress back_up_for_deletion(struct backups *backups, const struct partition *partition,
+                                                   struct backup_request request)
+{
+    struct copy_schedule *schedule = &backups->schedules[1];
     struct copy_target *target = copy_target_of(schedule, partition, false);
+    const bool open = partition_log_first_unstable(partition->log, partition->high_watermark) >= 0;
 
-    if (target->request < request || (!target->finished && !copy_target_has_failed(target)) ||
-        (copy_target_is_decided(target, partition) && !copy_target_has_failed(target))) {
+    /* The store's newest backup has more than the log, and an undelete is the way to get it back. */
+    if (target->loss_ns > 0 || copy_awaits_recopy(partition)) {
+        return (struct backup_progress){.stored = true, .held_back = true};
+    }
+    if (!open || has_passed(backups->shard, request.requested_ms, TRANSACTION_WAIT_MS)) {
+        target->deletion = request.offset;
+    }
+    if (target->request < target->deletion || (!target->finished && !copy_target_has_failed(target))) {
         copy_target_queue(schedule, target);
     }
-    struct backup_progress progress = copy_schedule_progress(schedule, partition, request);
+    struct backup_progress progress = backups_progress(backups, partition, request.offset);
 
-    if (progress.stored && target->cut_end > 0) {
-        const bool waited = env_now_ns(schedule->backups->shard->env) - target->request_ns >= TRANSACTION_WAIT_NS;
-
-        progress.stored = progress.held_back = waited && !target->running;
-    }
+    progress.held_back = open;
     return progress;
 }
 
-static int64_t kept_until_ms(const struct shard *shard, const struct partition *partition)
+enum backup_outcome copy_removals_before_deletion(struct backups *backups, const struct partition *partition,
+                                                  struct backup_request request)
 {
-    const struct topic_config_sources sources = {.image = shard->image,
-                                                 .config = shard->service->config,
-                                                 .broker_id = shard->node_id,
-                                                 .topic = string_of(partition->topic->name)};
+    struct backup_progress progress = {0};
 
-    return time_ms_after(env_wall_ms(shard->env), topic_config_backup_retention_ms(&sources));
-}
-
-enum backup_outcome backups_before_trim(struct backups *backups, const struct partition *partition,
-                                        struct trim_backup *trim)
-{
-    ASSERT(partition->state == PARTITION_ONLINE && partition->role.leader && trim->end <= partition->high_watermark);
-    if (backups->stopping || backups_obstacle(backups->shard) != NULL) {
-        return BACKUP_FAILED;
+    if (partition_is_tiered(partition)) {
+        progress = backups_progress(backups, partition, request.offset);
+        /* Otherwise an open transaction holds records back. */
+        progress.stored &= !progress.held_back || partition->topic->config.remote_copy_disable ||
+                           partition_has_doomed_tail(partition);
+    } else if (tier_backup_is_enabled(backups->shard->image, string_of(partition->topic->name))) {
+        progress = back_up_for_deletion(backups, partition, request);
     }
-    struct copy_schedule *schedule = &backups->schedules[1];
-    struct copy_target *target = copy_target_of(schedule, partition, false);
-    const uint64_t now_ns = env_now_ns(backups->shard->env);
-    const bool first = trim->since_ns == 0;
-
-    trim->since_ns = first ? now_ns : trim->since_ns;
-    if (target->stored && target->whole.end >= trim->end && target->whole.covered_end >= trim->offset &&
-        target->copies.size > 0 && target->leader_epoch == partition->role.leader_epoch) {
-        trim->copied_ms = ((const struct tier_copy *)(const void *)target->copies.data)->written_ms;
-        trim->kept_ms = kept_until_ms(backups->shard, partition);
-        /* One time restores all partitions only if none is copied without its records before the others are copied. */
-        if (trim->manual && target->finished && target->due_ns < now_ns + schedule->interval_ns / 4) {
-            target->due_ns = target->whole_ns + schedule->interval_ns + (schedule->interval_ns / 4);
-        }
-        return BACKUP_STORED;
+    if (progress.stored) {
+        return progress.held_back ? BACKUP_HELD_BACK : BACKUP_STORED;
     }
-    if (copy_target_has_failed(target) && target->begun_ns >= trim->since_ns) {
-        return BACKUP_FAILED;
+    if (backups->needs_room(backups->shard, partition) &&
+        (progress.failed || has_passed(backups->shard, request.requested_ms, BACKUP_ROOM_WAIT_MS))) {
+        return BACKUP_NEEDS_ROOM;
     }
-    if (first && !trim->manual && target->trim_copies++ >= TRIM_COPIES_MAX) {
-        return BACKUP_HELD_BACK;
-    }
-    target->removal_end = int64_max(target->removal_end, trim->offset);
-    copy_target_queue(schedule, target);
-    return BACKUP_PENDING;
-}
-
-/* A follower compacts its own log, and may be the next leader. */
-static bool follower_waits(const struct shard *shard, const struct partition *partition)
-{
-    const struct topic_state *topic = partition->topic;
-
-    if (elapsed_ms(shard, topic->policy_ns) >= FOLLOWER_WAIT_MS) {
-        return false;
-    }
-    const int64_t copied = tier_copy_list(shard->image, (struct topic_partition){topic->id, partition->index}).policy;
-
-    return copied != 0 ? copied != topic->policy : topic->policy_changed;
-}
-
-static bool gives_up(const struct copy_target *target, const struct shard *shard, bool lacks_space)
-{
-    const int64_t held_ms = elapsed_ms(shard, target->held_ns);
-
-    if (lacks_space || target->awaits_recopy) {
-        return held_ms >= BACKUP_WAIT_MS;
-    }
-    return held_ms >= OUTAGE_MS && (backups_obstacle(shard) != NULL ||
-                                    (target->stuck_ns > 0 && elapsed_ms(shard, target->stuck_ns) >= OUTAGE_MS));
-}
-
-int64_t backups_removable_end(struct backups *backups, const struct partition *partition, int64_t end, bool lacks_space)
-{
-    const struct shard *shard = backups->shard;
-    struct copy_schedule *schedule = &backups->schedules[1];
-
-    if (backups->stopping || !tier_backup_is_enabled(shard->image, string_of(partition->topic->name))) {
-        return INT64_MAX;
-    }
-    if (!partition->role.leader) {
-        return !lacks_space && follower_waits(shard, partition) ? 0 : INT64_MAX;
-    }
-    struct copy_target *target = copy_target_of(schedule, partition, false);
-
-    copy_target_note_policy(target, shard, partition);
-    const int64_t age_ms = env_wall_ms(shard->env) - target->policy_ms;
-    /* An earlier copy does not count, so that one copy has all records from the time of the change. */
-    const bool current = target->leader_epoch == partition->role.leader_epoch && target->whole.policy == target->policy;
-    const int64_t covered_end = current ? target->whole.covered_end : 0;
-
-    /* The time may be that of another node's clock. */
-    const bool watched = target->policy_ms != 0 && age_ms < POLICY_WATCH_MS && age_ms > -POLICY_WATCH_MS;
-
-    /* Until the first copy, the metadata has no policy that would reveal a change. */
-    if (!watched && (target->stored || tier_copy_list(shard->image, target->key).count > 0)) {
-        return INT64_MAX;
-    }
-    if (end <= covered_end) {
-        target->held_ns = 0;
-        target->gave_up = false;
-        return covered_end;
-    }
-    target->held_ns = target->held_ns > 0 ? target->held_ns : env_now_ns(shard->env);
-    if (gives_up(target, shard, lacks_space)) {
-        if (!target->gave_up) {
-            trace_warn("removed_without_backup", T_TEXT("topic", partition->topic->name),
-                       T_INT("partition", partition->index), T_INT("offset", covered_end));
-        }
-        target->gave_up = true;
-        return INT64_MAX;
-    }
-    const int64_t pause_ms = int64_min(elapsed_ms(shard, target->begun_ns), elapsed_ms(shard, target->whole_ns));
-    const int64_t wanted_ms = int64_min(int64_max(age_ms - pause_ms, POLICY_PAUSE_MIN_MS), POLICY_PAUSE_MAX_MS);
-
-    /* The first copy after the change, or after an election, does not wait. */
-    if (target->extent.policy != target->policy || pause_ms >= wanted_ms) {
-        copy_target_queue(schedule, target);
-    }
-    return covered_end;
+    return progress.failed ? BACKUP_FAILED : BACKUP_PENDING;
 }

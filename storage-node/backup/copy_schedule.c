@@ -22,6 +22,7 @@ struct copy_job {
     struct copy_schedule *schedule;
     struct copy_target *target;
     enum store_job_kind kind;
+    uint64_t begun_ns;
     struct copy_upload upload;
 };
 
@@ -57,7 +58,7 @@ static void target_release(struct copy_schedule *schedule, struct copy_target *t
     target_set_failing(schedule, target, false);
     list_remove(&target->queue_link);
     list_remove(&target->urgent_link);
-    buffer_deinit(&target->copies);
+    memory_free(target->list);
     copy_history_deinit(&target->history);
 }
 
@@ -93,59 +94,12 @@ struct copy_target *copy_target_of(struct copy_schedule *schedule, const struct 
     return target;
 }
 
-/* Sends the list of the target's copies, unless the metadata has it. Each pass repeats that. */
-static void target_report(const struct copy_schedule *schedule, const struct copy_target *target)
-{
-    const struct shard *shard = schedule->backups->shard;
-
-    if (target->stored && !schedule->internal &&
-        tier_reported_copy_ms(shard->image, target->key) != target->whole_ms) {
-        tier_send_backup_report(
-            shard, &(struct tier_backup_report){
-                       .topic_id = target->key.topic_id,
-                       .partition_index = target->key.index,
-                       .leader_epoch = target->leader_epoch,
-                       .current_ms = target->whole_ms,
-                       .oldest_ms = target->oldest_ms,
-                       .policy = target->whole.policy,
-                       .policy_ms = target->policy_ms,
-                       .copies = (void *)target->copies.data,
-                       .copies_count = (int32_t)(target->copies.size / sizeof(struct tier_copy))});
-    }
-}
-
 /* The store has all that the last attempt has found, which was at `since_ns`. */
 static void target_note_whole(const struct copy_schedule *schedule, struct copy_target *target, uint64_t since_ns)
 {
-    struct env *env = schedule->backups->shard->env;
-
     target->whole_ns = since_ns;
-    target->whole_ms = env_wall_ms(env) - (int64_t)((env_now_ns(env) - since_ns) / NS_PER_MS);
     target->stored_request = target->request;
-    target->whole = target->extent;
     target->due_ns = since_ns + schedule->interval_ns;
-    target_report(schedule, target);
-}
-
-/* Takes the list of copies from a successful upload. One that has not pruned knows only the newest. */
-static void target_note_copies(struct copy_target *target, const struct copy_upload *upload)
-{
-    const struct tier_copy *known = (const void *)target->copies.data;
-    struct copy_list list = upload->kept;
-
-    if (upload->prunes_after) {
-        target->oldest_ms = list.oldest_ms;
-        target->unpruned_ns = 0;
-    } else {
-        for (size_t i = 0; i < target->copies.size / sizeof(*known); i++) {
-            if (known[i].written_ms != upload->kept.oldest_ms) {
-                copy_list_add(&list, known[i]);
-            }
-        }
-        target->unpruned_ns = target->unpruned_ns > 0 ? target->unpruned_ns : target->begun_ns;
-    }
-    buffer_clear(&target->copies);
-    buffer_append(&target->copies, list.copies, (size_t)list.count * sizeof(struct tier_copy));
 }
 
 static void target_note_upload(struct copy_target *target, const struct copy_upload *upload)
@@ -154,14 +108,11 @@ static void target_note_upload(struct copy_target *target, const struct copy_upl
         trace_warn("copy_cleanup_failed", T_UUID("topic_id", upload->partition.topic_id),
                    T_INT("partition", upload->partition.index), T_TEXT("why", upload->task.call.problem));
     }
-    target->cleanup_failing = upload->prunes_after ? upload->cleanup_failed : target->cleanup_failing;
+    target->cleanup_failing = upload->cleanup_failed;
     target->loss_accepted = false;
     target->loss_ns = 0;
     target->stored = !target->erase;
     target->skips = 0;
-    target->cut_end = upload->cut_end;
-    target->extent.start = upload->start_offset; /* an extended copy is not one of the log as it is */
-    target_note_copies(target, upload);
 }
 
 static void schedule_note_failure(struct copy_upload *upload)
@@ -181,16 +132,13 @@ static void schedule_note_failure(struct copy_upload *upload)
                     T_INT("partition", upload->partition.index), T_TEXT("why", schedule->error));
     }
     target_set_failing(schedule, job->target, true);
-    job->target->stuck_ns = job->target->stuck_ns > 0 ? job->target->stuck_ns : env_now_ns(upload->shard->env);
 }
 
-/* Until the next copy is stored, no removal of records may rely on the last one. */
-static void schedule_forget_copy(struct copy_upload *upload)
+static void schedule_note_loss(struct copy_upload *upload)
 {
-    struct copy_target *target = CONTAINER_OF(upload, struct copy_job, upload)->target;
+    const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
 
-    target->stored = false;
-    target->whole = (struct copy_extent){0};
+    copy_target_note_loss(job->schedule, job->target, &upload->kept);
 }
 
 /* A leader's first copy covers the whole log, which may take many intervals, and other partitions may wait for it.
@@ -198,10 +146,9 @@ static void schedule_forget_copy(struct copy_upload *upload)
 static void schedule_note_advance(struct copy_upload *upload, int64_t offset)
 {
     const struct copy_job *job = CONTAINER_OF(upload, struct copy_job, upload);
-    struct copy_target *target = job->target;
+    const struct copy_target *target = job->target;
 
     /* A repeated attempt passes the objects of the failed one again, which is no progress. */
-    target->stuck_ns = target->backoff_ns > 0 ? target->stuck_ns : 0;
     if (!target->stored && target->backoff_ns == 0 && offset < target->extent.end) {
         job->schedule->gained_ns = env_now_ns(upload->shard->env);
     }
@@ -237,17 +184,19 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
 
     target->running = false;
     target->finished = status == STATUS_OK;
+    target->ended_ns = env_now_ns(env);
     if (upload->lacks_records && target->loss_ns == 0) {
         target->loss_ns = env_now_ns(env);
         target_set_failing(schedule, target, false); /* so that this is logged after another failure too */
     }
     if (status == STATUS_OK) {
         target_set_failing(schedule, target, false);
-        target->backoff_ns = target->stuck_ns = 0;
+        target->backoff_ns = 0;
         if (!upload->confirmed) {
             target_note_upload(target, upload);
         }
-        target_note_whole(schedule, target, target->begun_ns);
+        target_note_whole(schedule, target, job->begun_ns);
+        copy_target_note_backups(schedule, target, &upload->kept);
     } else if (status != STATUS_CLOSED) {
         schedule_note_failure(upload);
         target->backoff_ns = backoff_next(target->backoff_ns, schedule_pause_ns(schedule),
@@ -273,15 +222,11 @@ static bool target_accepts_loss(const struct copy_target *target, const struct s
     return target->loss_accepted || (target->loss_ns > 0 && waited_ms >= topic_config_undelete_ms(sources));
 }
 
-/* A copy that a removal waits for is `urgent`. It leaves the pruning to the next periodic copy, an interval later,
- * unless the leader has yet to list its copies, or removals keep postponing that copy. */
 static void job_start(struct copy_schedule *schedule, enum store_job_kind kind, struct copy_target *target,
-                      const char *topic, bool urgent, bool checks_only)
+                      const char *topic, bool checks_only)
 {
     struct copy_job *job = memory_alloc(sizeof(*job));
     struct shard *shard = schedule->backups->shard;
-    const uint64_t interval_ns = schedule->interval_ns;
-    const struct tier_copy *known = (const void *)target->copies.data;
     const struct topic_config_sources sources = {.image = shard->image,
                                                  .config = shard->service->config,
                                                  .broker_id = shard->node_id,
@@ -290,7 +235,7 @@ static void job_start(struct copy_schedule *schedule, enum store_job_kind kind, 
     ASSERT(!target->running); /* two copies would prune each other's objects */
     target->running = true;
     list_remove(&target->urgent_link);
-    *job = (struct copy_job){.schedule = schedule, .target = target, .kind = kind};
+    *job = (struct copy_job){.schedule = schedule, .target = target, .kind = kind, .begun_ns = env_now_ns(shard->env)};
     list_append(&schedule->jobs, &job->link);
     schedule->backups->share.jobs[kind]++;
     job->upload = (struct copy_upload){
@@ -301,53 +246,50 @@ static void job_start(struct copy_schedule *schedule, enum store_job_kind kind, 
         .erase = target->erase,
         .accepts_loss = target_accepts_loss(target, shard, &sources),
         .retention_ms = schedule->internal ? 0 : topic_config_backup_retention_ms(&sources),
-        .removal_end = target->removal_end,
-        .stored_ms = target->stored ? known[0].written_ms : 0,
         .checks_only = checks_only,
         .damaged_object = target->damaged_object,
-        .prunes_before = !urgent && !target->finished,
-        .prunes_after = !urgent || !target->stored ||
-                        (target->unpruned_ns > 0 && target->begun_ns - target->unpruned_ns > interval_ns),
+        .prunes_before = !target->finished,
         .done = schedule_copied,
         .delayed = schedule_note_failure,
-        .invalidated = schedule_forget_copy,
+        .found_loss = schedule_note_loss,
         .advanced = schedule_note_advance};
     copy_upload_start(&job->upload);
 }
 
-static struct copy_extent target_extent(const struct copy_target *target, const struct partition *partition)
+static struct copy_extent extent_of(const struct shard *shard, const struct partition *partition)
 {
-    return (struct copy_extent){.start = partition_log_start_offset(partition->log),
-                                .end = partition->high_watermark,
-                                .bytes = partition_log_size(partition->log),
-                                .covered_end = int64_max(partition_stable_end(partition), target->removal_end),
-                                .policy = target->policy};
+    return (struct copy_extent){
+        .start = partition_log_start_offset(partition->log),
+        .end = partition->high_watermark,
+        .bytes = partition_log_size(partition->log),
+        .covered_end = copy_removals_covered_end(shard, partition, false),
+        .policy = partition->topic->policy,
+        .cut_epoch = partition_has_doomed_tail(partition) ? partition->role.mirror.cut_epoch : 0};
 }
 
-/* Starts a job if the partition is due, and has changed. */
+/* Starts a job if the partition is due, and has changed or is to be checked. */
 static void schedule_visit(struct copy_schedule *schedule, enum store_job_kind kind, const struct partition *partition,
                            bool erase)
 {
     struct shard *shard = schedule->backups->shard;
     struct copy_target *target = copy_target_of(schedule, partition, erase);
     const uint64_t now_ns = env_now_ns(shard->env);
-    const int64_t deletion = tier_backup_request_of(shard->image, target->key.topic_id).offset;
-    const int64_t request = int64_max(schedule->request, deletion);
-    const bool periodic = kind != STORE_JOB_URGENT;
-    const bool decided = copy_target_is_decided(target, partition);
-    const int64_t damaged_object = tier_damaged_object(shard->image, target->key);
-    const bool damaged = !erase && damaged_object != target->damaged_object;
-    const bool urgent = !erase && (!periodic || decided || deletion > target->request);
 
     ASSERT(partition->role.leader);
+    if (partition->state != PARTITION_ONLINE) {
+        return;
+    }
+    copy_target_report(schedule, target, partition);
     if (target->running) {
         return;
     }
+    const int64_t damaged_object = tier_damaged_object(shard->image, target->key);
+    const bool damaged = !erase && damaged_object != target->damaged_object;
+    const bool awaited = !erase && !schedule->internal && copy_target_is_awaited(target, shard, partition);
+    const bool requested = schedule->request > target->request || kind == STORE_JOB_URGENT || awaited;
+
     target->awaits_recopy = copy_awaits_recopy(partition);
-    if (!erase && !schedule->internal) {
-        copy_target_note_policy(target, shard, partition);
-    }
-    if (request > target->request || !periodic || ((decided || damaged) && target->backoff_ns == 0)) {
+    if (requested || (damaged && target->backoff_ns == 0)) {
         target->due_ns = target->backoff_ns = 0;
     }
     /* Records that are in the store cannot be decoded without their schemas, so a new schema does not wait. */
@@ -355,39 +297,30 @@ static void schedule_visit(struct copy_schedule *schedule, enum store_job_kind k
         topic_is_managed_by_registry(shard->image, string_of(partition->topic->name))) {
         target->due_ns = 0;
     }
-    if (now_ns < target->due_ns || partition->state != PARTITION_ONLINE || !partition_end_is_known(partition) ||
-        shard->replicas.unregistered || tier_store(shard) == NULL ||
-        (!erase && (!tier_may_upload(shard) || target->awaits_recopy)) ||
+    if (now_ns < target->due_ns || !partition_end_is_known(partition) || shard->replicas.unregistered ||
+        tier_store(shard) == NULL || (!erase && (!tier_may_upload(shard) || target->awaits_recopy)) ||
         (erase && (target->finished || !copies_may_be_erased(shard->image, target->key.topic_id)))) {
-        target_report(schedule, target);
         return;
     }
-    if (deletion > target->request) {
-        target->removal_end = partition->high_watermark;
-        target->request_ns = now_ns;
-    }
-    const struct copy_extent extent = target_extent(target, partition);
-    const bool unchanged = extent.start == target->extent.start && extent.end == target->extent.end &&
-                           extent.bytes == target->extent.bytes && extent.covered_end == target->extent.covered_end;
-    const bool may_skip = target->finished && !decided && !damaged;
-    const bool up_to_date = may_skip && unchanged && (urgent || target->skips < COPY_SKIPS_MAX);
-    /* `store backup` checks that the store still has the copy. A removal of records does not wait for such a check. */
-    const bool requested = periodic && schedule->request > target->request;
+    const struct copy_extent extent = extent_of(shard, partition);
+    const bool unchanged = target->finished && !damaged && extent.start == target->extent.start &&
+                           extent.end == target->extent.end && extent.bytes == target->extent.bytes;
+    const bool checked = requested || extent.covered_end > 0;
+    const bool up_to_date = unchanged && (checked || target->skips < COPY_SKIPS_MAX);
 
-    target->request = int64_max(target->request, request);
-    target->trim_copies = periodic ? 0 : target->trim_copies;
+    target->request = int64_max(schedule->request, target->deletion);
     target->extent = extent;
-    target->skips += up_to_date ? 1 : 0;
-    if (up_to_date && !requested) {
+    if (up_to_date && !checked) {
+        target->skips++;
         target_note_whole(schedule, target, now_ns);
+        copy_target_note_backups(schedule, target, target->list);
         return;
     }
-    target->begun_ns = now_ns;
     target->damaged_object = damaged_object;
     if (damaged) {
         copy_history_deinit(&target->history); /* the restore may have found a manifest damaged */
     }
-    job_start(schedule, kind, target, partition->topic->name, urgent, up_to_date);
+    job_start(schedule, kind, target, partition->topic->name, up_to_date);
 }
 
 /* Judged by the shard's image, which says in one step that a topic is no longer copied and that its copies are kept.

@@ -3,10 +3,7 @@
  *     find the previous copy --> for each piece of a segment: reuse or store an object --> manifest --> prune
  *
  * The copy ends at the high watermark of its last read, not of its first. Compaction may remove a record that is not
- * copied yet, and the record that replaces it must then be in the copy.
- *
- * A trim may remove the first records of a transaction that is still open. The copy before it lists such transactions,
- * and the next copy extends that one: it keeps all its objects and its time. A restore then finds the markers. */
+ * copied yet, and the record that replaces it must then be in the copy. */
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/agreed_time.h"
@@ -24,8 +21,6 @@
  * small object, and every manifest lists them all. */
 #define COPY_MERGE_OBJECTS THRESHOLD("backup.merge_objects", 200U, 2, 8)
 #define COPY_CLOCK_SKEW_MS 60000
-/* An older copy is not extended. Transactions last for 15 minutes at most by default, unless they hang. */
-#define COPY_EXTENSION_MAX_MS 3600000
 
 /* --- on a worker --- */
 
@@ -81,7 +76,6 @@ static enum status upload_survey(struct copy_upload *upload, bool prune, int64_t
         store_inventory_load(&inventory, task->store, &task->call, store_folder_of_partition(&upload->location).text);
     bool *kept = memory_alloc_zero(inventory.count, sizeof(*kept));
     struct copy_survey survey = {.inventory = &inventory,
-                                 .all = prune,
                                  .expired_ms = upload->expired_ms,
                                  .own_name = upload->name.text,
                                  .own = &upload->next,
@@ -94,6 +88,7 @@ static enum status upload_survey(struct copy_upload *upload, bool prune, int64_t
         status = copy_survey_run(&survey, upload->history, task->store, &task->call);
         upload->previous_epoch = survey.newest_epoch;
         upload->kept = survey.list;
+        upload->lost |= survey.vanished;
     }
     if (upload->in_grace) {
         keep_earlier_epochs(&inventory, kept, upload->leader_epoch);
@@ -113,11 +108,29 @@ static enum status upload_survey(struct copy_upload *upload, bool prune, int64_t
     return upload->erase ? removal : status;
 }
 
+/* A new leader remembers nothing, but the metadata lists what its predecessors have stored. A copy whose successor has
+ * expired may have been removed since. Until its first backup, a restored cluster lists those of the old one. */
+static bool upload_misses_listed(const struct copy_upload *upload)
+{
+    const struct copy_list *listed = &upload->listed;
+
+    for (int32_t i = 0; i < listed->own_count && (upload->history->copy_count > 0 || !upload->was_restored); i++) {
+        const int64_t replaced_ms = i > 0 ? listed->copies[i - 1].written_ms : listed->current_ms;
+
+        if (replaced_ms >= upload->expired_ms && !copy_history_has(upload->history, listed->copies[i].written_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum status upload_begin_work(struct store_task *task)
 {
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
+    const enum status status = upload_survey(upload, upload->prunes_before, &upload->next.sequence);
 
-    return upload_survey(upload, upload->prunes_before, &upload->next.sequence);
+    upload->lost |= status == STATUS_OK && !upload->erase && upload_misses_listed(upload);
+    return status;
 }
 
 /* The previous copy's object with the offsets and the size of `entry`; NULL: it has none. */
@@ -158,17 +171,16 @@ static enum status upload_object_work(struct store_task *task)
     return status;
 }
 
-/* No survey may have found the new copy. A trim would then name the previous copy as its undo. */
+/* The listing may lag behind the store, and the previous copy must not pass for the new one. */
 static void upload_list_own_copy(struct copy_upload *upload)
 {
     const struct copy_list found = upload->kept;
     const struct tier_copy own = copy_figures(&upload->next);
 
     if (found.count > 0 && found.copies[0].written_ms == own.written_ms) {
-        upload->kept.copies[0] = own;
         return;
     }
-    upload->kept = (struct copy_list){0};
+    upload->kept = (struct copy_list){.end_offset = upload->next.end_offset};
     copy_list_add(&upload->kept, own);
     for (int32_t i = 0; i < found.count; i++) {
         copy_list_add(&upload->kept, found.copies[i]);
@@ -182,8 +194,7 @@ static enum status upload_finish_work(struct store_task *task)
     enum status status = manifest_save(task->store, &task->call, upload->name.text, &upload->next);
     int64_t sequence = 0;
 
-    upload->kept = (struct copy_list){0};
-    if (status == STATUS_OK && upload->prunes_after) {
+    if (status == STATUS_OK) {
         status = upload_survey(upload, true, &sequence);
     }
     if (status == STATUS_OK) {
@@ -205,6 +216,16 @@ static void upload_end(struct store_task *task, enum status status)
     manifest_deinit(&upload->next);
     upload->running = false;
     upload->done(upload, status);
+}
+
+static void upload_finished(struct store_task *task, enum status status)
+{
+    struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
+
+    if (upload->lost) {
+        upload->found_loss(upload);
+    }
+    upload_end(task, status);
 }
 
 bool copy_awaits_recopy(const struct partition *partition)
@@ -260,27 +281,9 @@ static void upload_rewind(struct copy_upload *upload, const struct partition *pa
     const int64_t sequence = upload->next.sequence;
 
     manifest_deinit(&upload->next);
-    upload->extends = false;
     upload->next.sequence = sequence;
     upload->next.start_offset = upload->next.end_offset = partition_log_start_offset(partition->log);
     upload->purged_end = partition_log_purged_end(partition->log);
-}
-
-/* Begins the manifest with the previous copy, if that awaits markers and the log continues it. */
-static void upload_extend(struct copy_upload *upload, const struct partition *partition)
-{
-    const struct manifest *previous = &upload->previous;
-    const int64_t sequence = upload->next.sequence;
-
-    if (copy_figures(previous).undecided > 0 && upload->next.start_offset <= previous->end_offset &&
-        upload->purged_end <= previous->end_offset &&
-        env_wall_ms(upload->shard->env) - previous->written_ms < COPY_EXTENSION_MAX_MS) {
-        manifest_deinit(&upload->next);
-        manifest_copy(&upload->next, previous);
-        upload->next.sequence = sequence;
-        upload->extends = true;
-        upload->removal_end = int64_max(upload->removal_end, partition_log_start_offset(partition->log));
-    }
 }
 
 static void note_open_transaction(void *context, int64_t producer_id)
@@ -290,27 +293,14 @@ static void note_open_transaction(void *context, int64_t producer_id)
     buffer_append(context, &open, sizeof(open));
 }
 
-static void note_cut_transaction(void *context, int64_t producer_id)
-{
-    const struct buffer *list = context;
-    struct open_transaction *open = (void *)list->data;
-
-    for (size_t i = 0; i < list->size / sizeof(*open); i++) {
-        open[i].aborted |= open[i].producer_id == producer_id;
-    }
-}
-
 /* Call when the copy's last piece is read, because the log forgets a transaction once its marker is committed. */
 static void upload_note_undecided(struct copy_upload *upload, const struct partition *partition)
 {
     const int64_t high_watermark = partition->high_watermark;
-    const int64_t end = int64_min(upload->removal_end, high_watermark);
     struct buffer open = {0};
 
     partition_log_undecided(partition->log, high_watermark, high_watermark, note_open_transaction, &open);
-    partition_log_undecided(partition->log, end, high_watermark, note_cut_transaction, &open);
     manifest_set_open(&upload->next, (const void *)open.data, (uint32_t)(open.size / sizeof(struct open_transaction)));
-    upload->cut_end = copy_figures(&upload->next).undecided > 0 ? end : 0;
     buffer_deinit(&open);
 }
 
@@ -467,29 +457,13 @@ static void upload_continue(void *context)
     } else if (status == STATUS_END) {
         ASSERT(!upload->erase && upload->next.pages.count == 0 && upload->next.garbage_count == 0);
         upload_note_last_epoch(&upload->next, partition->log);
-        upload->next.written_ms = upload->extends ? upload->previous.written_ms : upload_time(upload);
-        upload->start_offset = upload->next.start_offset;
+        upload->next.written_ms = upload_time(upload);
         upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
         upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
-        upload_run(upload, upload_finish_work, upload_end);
+        upload_run(upload, upload_finish_work, upload_finished);
     } else {
         upload_end(&upload->task,
                    store_fail(&upload->task.call, status, "the local log cannot be read: %s", status_text(status)));
-    }
-}
-
-/* Only the leader's own copy counts. A deposed leader can leave an incomplete one, which nobody has relied on. */
-static void upload_check_previous(struct copy_upload *upload, const struct partition *partition)
-{
-    const bool lost = upload->previous.written_ms < upload->stored_ms;
-
-    upload->distrusts = whole_copy_has_object(&upload->previous, upload->damaged_object);
-    if (lost) {
-        backups_note_damage(upload->shard->backups, partition);
-    }
-    if (lost || upload->distrusts) {
-        upload->prunes_after = true; /* which lists the copies that remain */
-        upload->invalidated(upload);
     }
 }
 
@@ -498,14 +472,19 @@ static void upload_begun(struct store_task *task, enum status status)
     struct copy_upload *upload = CONTAINER_OF(task, struct copy_upload, task);
     const struct partition *partition = upload_partition(upload);
 
-    upload->confirmed = upload->checks_only && upload->previous.written_ms == upload->stored_ms;
+    if (status == STATUS_OK && upload->lost && partition != NULL) {
+        backups_note_damage(upload->shard->backups, partition);
+        upload->found_loss(upload);
+    }
+    upload->confirmed = upload->checks_only && !upload->lost;
+    upload->lost = false;
     if (status != STATUS_OK || upload->erase || upload->confirmed || partition == NULL) {
         upload_end(task, partition == NULL ? STATUS_CLOSED : status);
         return;
     }
     int64_t needed_end = upload->previous.end_offset;
 
-    upload_check_previous(upload, partition);
+    upload->distrusts = whole_copy_has_object(&upload->previous, upload->damaged_object);
     if (copy_ends_beyond_cut(&upload->previous, &partition->role.mirror)) {
         needed_end = partition->role.mirror.cut_offset;
         upload->previous_epoch = -1; /* the cut replaces records within one leader epoch */
@@ -523,9 +502,6 @@ static void upload_begun(struct store_task *task, enum status status)
         return;
     }
     upload_rewind(upload, partition);
-    if (!differs && !upload->distrusts && needed_end == upload->previous.end_offset) {
-        upload_extend(upload, partition);
-    }
     upload_continue(upload);
 }
 
@@ -574,6 +550,8 @@ void copy_upload_start(struct copy_upload *upload)
     upload->in_grace = tier_ownership_of(upload->shard->image).grace_ms != 0;
     upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
     upload->expired_ms = upload_expired_ms(upload);
+    upload->listed = tier_copy_list(upload->shard->image, upload->partition);
+    upload->was_restored = !uuid_is_zero(image_former_cluster_at(upload->shard->image, 0));
     upload_find_inherited(upload);
     upload_run(upload, upload_begin_work, upload_begun);
 }

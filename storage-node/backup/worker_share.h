@@ -10,7 +10,7 @@
 
 /* An upload yields to those of the kinds before its own. */
 enum store_job_kind {
-    STORE_JOB_URGENT,   /* a backup that a removal of records waits for */
+    STORE_JOB_URGENT,   /* a backup that removed records or a deletion wait for */
     STORE_JOB_INTERNAL, /* a backup of group offsets or of the state of queues */
     STORE_JOB_PERIODIC, /* any other backup */
     STORE_JOB_DOWNLOAD,

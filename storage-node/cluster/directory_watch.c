@@ -12,6 +12,9 @@
 
 #include <stdatomic.h>
 
+/* With less free space, removed records no longer wait for their backup, so that they never fill a disk. */
+#define ROOM_PERCENT_MIN 5
+
 #define PROBE_FILE ".millrace_probe"
 
 struct watched_directory {
@@ -31,6 +34,7 @@ struct watched_directory {
     _Atomic int64_t latency_us;
     _Atomic int64_t written_per_second;
     atomic_bool low_on_space;
+    atomic_bool needs_room;
     atomic_bool nearly_full;
     atomic_bool lacks_inodes;
     atomic_bool dropped;
@@ -102,6 +106,8 @@ static void watched_publish(struct watched_directory *directory)
     atomic_store(&directory->latency_us, health->latency_us);
     atomic_store(&directory->written_per_second, health->written_per_second);
     atomic_store(&directory->low_on_space, health->low_on_space);
+    atomic_store(&directory->needs_room,
+                 health->low_on_space || health->space.usable < health->space.total / 100 * ROOM_PERCENT_MIN);
     atomic_store(&directory->nearly_full,
                  health->space.usable < health->space.total / 100 * DISK_FREE_PERCENT_MIN);
     atomic_store(&directory->lacks_inodes, health->space.lacks_inodes);
@@ -203,7 +209,7 @@ bool directory_watch_lacks_space(const struct directory_watch *watch, size_t ind
     const struct watched_directory *directory = &watch->directories[index];
 
     ASSERT(index < watch->count);
-    return atomic_load(&directory->low_on_space) || atomic_load(&directory->state) == DIRECTORY_FULL;
+    return atomic_load(&directory->needs_room) || atomic_load(&directory->state) == DIRECTORY_FULL;
 }
 
 const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index)

@@ -33,7 +33,7 @@ bool directory_watch_finds_hang(const struct directory_watch *watch);
 const char *directory_watch_nearly_full(const struct directory_watch *watch, size_t index);
 /* Likewise if its file system has used up its inodes. */
 const char *directory_watch_without_inodes(const struct directory_watch *watch, size_t index);
-/* Whether the directory is full, or will be in a moment. */
+/* Whether the directory is full, or has less than a twentieth free. */
 bool directory_watch_lacks_space(const struct directory_watch *watch, size_t index);
 /* Sets `request->disks`, with memory from `arena`. */
 void directory_watch_report(const struct directory_watch *watch, struct arena *arena,

@@ -9,6 +9,7 @@
 #include "common/metadata/removals.h"
 #include "common/metadata/restore.h"
 #include "common/mirror/mirror.h"
+#include "common/tier/removals.h"
 #include "storage-node/replica/remote_log.h"
 #include "storage-node/replica/topic_log.h"
 
@@ -285,6 +286,10 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         action->log = reconciler->log;
         action->place = place;
     }
+    struct removal held = {0};
+    const bool holds = tier_removal_at(reconciler->options.after, (struct topic_partition){topic_id, partition},
+                                       REMOVALS_HELD, 0, &held);
+
     action->role = (struct partition_role){
         .leader = row.leader == reconciler->options.node_id,
         .lost = uuid_equal(reconcile_assigned(reconciler, &row), DIRECTORY_LOST),
@@ -297,6 +302,8 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         .isr_count = row.isr_count,
         .adding_count = row.adding_count,
         .log_start = image_log_start(reconciler->options.after, (struct topic_partition){topic_id, partition}),
+        .holds_removed = holds,
+        .held_start = held.start,
         .mirror = reconcile_mirror(reconciler, partition),
         .remote = reconcile_remote(reconciler, partition),
         .replicas = row.replicas,

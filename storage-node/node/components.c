@@ -366,7 +366,7 @@ static void tiering_on_partition(struct shard *shard, struct partition *partitio
 
 static void copies_create(struct shard *shard)
 {
-    backups_create(shard, shard_tell_end);
+    backups_create(shard, shard_tell_end, shard_partition_needs_room);
 }
 
 /* --- the table --- */

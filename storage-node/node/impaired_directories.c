@@ -1,5 +1,5 @@
 /* Connects the node to the states of log directories (decision 96): what its watch measures, which followers its
- * leaders keep out of the ISR, whether expired records can wait for a backup, and what it reports to `status`. */
+ * leaders keep out of the ISR, whether removed records can wait for a backup, and what it reports to `status`. */
 #include "common/rpc/directory_problems.h"
 #include "storage-node/backup/backups.h"
 #include "storage-node/cluster/directory_watch.h"
@@ -72,7 +72,7 @@ bool shard_follower_is_dispensable(void *context, const struct partition *partit
     return false;
 }
 
-static bool partition_lacks_space(const struct shard *shard, const struct partition *partition)
+bool shard_partition_needs_room(const struct shard *shard, const struct partition *partition)
 {
     const struct directory_watch *watch = node_of_shard(shard)->directory_watch;
     const struct topic_image *topic = image_topic_by_id(shard->image, partition->topic->id);
@@ -89,13 +89,11 @@ static bool partition_lacks_space(const struct shard *shard, const struct partit
     return lacks;
 }
 
-int64_t shard_removable_end(void *context, const struct partition *partition, int64_t end)
+struct backup_cover shard_backup_cover(void *context, const struct partition *partition)
 {
     const struct shard *shard = context;
 
-    return shard->image != NULL
-               ? backups_removable_end(shard->backups, partition, end, partition_lacks_space(shard, partition))
-               : INT64_MAX;
+    return shard->image != NULL ? backups_cover(shard->backups, partition) : (struct backup_cover){0};
 }
 
 /* The metadata records neither state for the only node's disk, nor a hang of all disks. */

@@ -334,7 +334,7 @@ void shard_create_replicas(struct shard *shard)
         .no_end_markers = !config_boolean(config, "log.end.marker.enable"),
         .isr_proposed = shard_isr_proposed,
         .is_dispensable = shard_follower_is_dispensable,
-        .removable_end = shard_removable_end,
+        .backup_cover = shard_backup_cover,
         .holds_expiry = unfinished_jobs_hold_expiry,
         .records_lost = shard_records_lost,
         .set_aside = shard_records_set_aside,

@@ -215,8 +215,9 @@ void node_create_watch(struct node *node);
 /* See stall_watch_is_blocked. */
 bool node_is_blocked(const struct node *node);
 
-/* impaired_directories.c: as `removable_end` in struct replica_set_options. */
-int64_t shard_removable_end(void *context, const struct partition *partition, int64_t end);
+/* impaired_directories.c: as `backup_cover` in struct replica_set_options, and as `needs_room` of backups_create. */
+struct backup_cover shard_backup_cover(void *context, const struct partition *partition);
+bool shard_partition_needs_room(const struct shard *shard, const struct partition *partition);
 /* Sets node->directory_watch. */
 void node_watch_directories(struct node *node);
 /* The callback `is_dispensable` of a shard's replica set. */

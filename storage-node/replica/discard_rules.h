@@ -7,11 +7,13 @@
  *   G2 records that may be committed, and that the partition has lost, are set aside and not deleted
  *   G3 a truncation never rebuilds the producer state from damaged records
  *
- * Deletions that leave the log's end alone keep two more:
+ * Deletions that leave the log's end alone keep three more:
  *   G4 only the leader expires records: a follower deletes below its leader's log start offset
  *      (replica_may_expire), and purges below what its leader has purged (replica_purge.h)
  *   G5 recovery deletes a surplus segment only if the log had deleted or merged it, and sets any other aside
- *      (recovery_copies.c) */
+ *      (recovery_copies.c)
+ *   G6 records of a backed-up topic that have not expired in the ordinary way stay in the files until a checked backup
+ *      has them, unless a disk needs the room (replica_remove_before). A reversal sets them aside instead. */
 #ifndef REPLICA_DISCARD_RULES_H
 #define REPLICA_DISCARD_RULES_H
 
@@ -44,6 +46,13 @@ enum replica_standing {
     STANDING_LOST,      /* an earlier loss is still recorded */
 };
 
+/* Of the records that a reversal discards. */
+enum tail_backup {
+    TAIL_WITHOUT_BACKUP,
+    TAIL_AWAITS_BACKUP,
+    TAIL_BACKED_UP,
+};
+
 struct discard_request {
     enum discard_reason reason;
     int64_t offset; /* the new log end offset */
@@ -53,6 +62,8 @@ struct discard_request {
     /* The records below may be committed: the high watermark, or more if a leader may have lacked records since. */
     int64_t committed_end;
     bool meets_damage; /* the truncation would have to read damaged records */
+    bool ends_reversal; /* the leader discards the tail that a reversal has given up, which followers then do too */
+    enum tail_backup tail;
 };
 
 enum discard_action {
@@ -60,7 +71,7 @@ enum discard_action {
     DISCARD_SET_ASIDE,    /* save the records from `offset` on for the operator, then cut */
     DISCARD_REPORT_LOSS,  /* cut once the metadata shows the loss */
     DISCARD_ASK,          /* the same, but the controllers refuse while the partition needs this copy */
-    DISCARD_WAIT,         /* decide again when the metadata has changed */
+    DISCARD_WAIT,         /* decide again later */
     DISCARD_REPAIR_FIRST, /* keep the log until its damage is repaired */
 };
 

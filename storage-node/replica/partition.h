@@ -22,6 +22,7 @@
 #include "common/base/uuid.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/env/env.h"
+#include "common/tier/removals.h"
 #include "storage-node/log/partition_log.h"
 #include "storage-node/log/wal/shared_wal.h"
 #include "storage-node/replica/byte_rate.h"
@@ -46,9 +47,7 @@ struct topic_state {
     struct topic_config config; /* what handlers look at */
     struct log_config log;      /* what its logs do, from the same values */
     uint32_t references;        /* partitions */
-    bool policy_changed;        /* `policy` has had another value on this loop */
     int64_t policy;             /* a digest of the settings by which records are removed; never 0 */
-    uint64_t policy_ns;         /* since when the loop has that value */
 };
 
 enum partition_state {
@@ -203,6 +202,14 @@ struct partition {
         struct list resigned_link; /* in host->resigned */
         uint64_t resigned_ns;      /* since when another one leads that it led before; 0: it did not */
     } handover;
+    struct partition_hidden { /* partition_start.c: the leader's last removal of a backed-up topic's records */
+        int64_t start;        /* of what the controllers had yet to commit */
+        int64_t end;          /* 0: there was none in this leader epoch */
+        int64_t time_ms;
+        uint64_t since_ns; /* since when the log has hidden records; 0: since before this process led */
+        int32_t leader_epoch;
+        enum removal_cause cause;
+    } hidden;
     struct partition_tail { /* partition_tail.c */
         int64_t opened_end; /* the log end offset when this process first opened the log */
         enum tail_state state;
@@ -227,7 +234,6 @@ struct partition {
     struct list missing_link;    /* partition_commit.c: in host->missing */
     struct list unacked_link;    /* partition_commit.c: in host->unacked or host->unacked_due */
     struct list active_link;     /* set/replica_care.c: in a list of logs that need maintenance soon */
-    int64_t held_expiry;         /* set/replica_care.c: the records below it have expired, but wait; 0: none do */
     struct list compaction_link; /* set/replica_compaction.c: in the queue of logs to compact */
     int64_t last_record_epochs;  /* set/replica_last_record.c: nothing is left to do in the leader epochs below */
     int64_t lost_end;            /* shared_loss.c: see shared_loss_set_end */
@@ -297,8 +303,21 @@ void partition_end_loads(struct partition *partition);
 void partition_advance(struct partition *partition);
 
 /* The partition's first offset, wherever its records are stored: the log start offset of clients, DeleteRecords, share
- * groups and metrics. It is at most partition_log_start_offset, and equal to it while all records are local. */
+ * groups and metrics. It is below partition_log_start_offset while records are only in the store, and above it while
+ * removed records wait for their backup. */
 int64_t partition_start_offset(const struct partition *partition);
+static inline bool partition_hides_records(const struct partition *partition)
+{
+    return partition_start_offset(partition) > partition_log_start_offset(partition->log);
+}
+/* For partition.c: deletes the records that the role says are removed, unless they are held. This replica still has
+ * them if it was down then, or has crashed before its next checkpoint. Returns an offset below which all is
+ * committed. */
+int64_t partition_apply_log_start(struct partition *partition);
+/* Leading: moves partition_start_offset up to `offset`, at most the high watermark, and keeps the files. */
+void partition_hide_before(struct partition *partition, int64_t offset, enum removal_cause cause, int64_t time_ms);
+/* Whether the metadata lacks `partition->hidden`. */
+bool partition_start_is_uncommitted(const struct partition *partition);
 /* The last stable offset (KIP-98): below it every transaction is decided, and the decision committed. It lies between
  * the log start offset and the high watermark. */
 int64_t partition_stable_end(const struct partition *partition);

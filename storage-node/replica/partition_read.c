@@ -120,7 +120,15 @@ static enum status read_anywhere(const struct partition *partition, struct parti
     if ((read.kind == READ_BY_TIME || read.kind == READ_MAX_TIME) && read.offset < start) {
         read.offset = start;
     }
-    if (read.offset < start || read.offset >= local_start) {
+    if (read.offset < start) {
+        return STATUS_OUT_OF_RANGE;
+    }
+    /* The log has records below the start while they wait for their backup. */
+    if (read.kind == READ_MAX_TIME && start > local_start &&
+        (read.largest->next_offset < start || (read.largest->best_end > 0 && read.largest->best_end <= start))) {
+        *read.largest = (struct max_time_search){.next_offset = start};
+    }
+    if (read.offset >= local_start) {
         return read_local(partition->log, &read, cold, slice);
     }
     if (read.kind == READ_MAX_TIME) {
@@ -142,9 +150,8 @@ enum status partition_read(const struct partition *partition, const struct parti
         cold_reads_clear(cold);
         return STATUS_CORRUPT;
     }
-    const enum status status = read->remote && partition_remote(partition) != NULL
-                                   ? read_anywhere(partition, *read, cold, slice)
-                                   : read_local(partition->log, read, cold, slice);
+    const enum status status = read->remote ? read_anywhere(partition, *read, cold, slice)
+                                            : read_local(partition->log, read, cold, slice);
 
     if (status != STATUS_COLD) {
         cold_reads_clear(cold);

@@ -38,6 +38,8 @@ struct partition_role {
     int16_t isr_count;
     int16_t adding_count; /* how many of the replicas a reassignment is adding, whether in sync or not */
     struct log_start log_start; /* as DeleteRecords has set it */
+    bool holds_removed;         /* removed records wait for their backup (common/tier/removals.h), ... */
+    int64_t held_start;         /* ... from this offset on */
     struct mirror_role mirror;
     const struct remote_log *remote; /* remote_log.h; NULL: the topic has never used the store */
     const int32_t *replicas;

@@ -117,7 +117,7 @@ void tier_leader_observe(struct tier_leader *leader)
         leader->inherited_end = partition_log_end_offset(partition->log);
     }
     if (final_request > leader->backup_request && partition_end_is_known(partition)) {
-        leader->final_end = stable;
+        leader->final_end = partition->high_watermark;
     }
     if (config->remote_copy_disable || partition_has_doomed_tail(partition)) {
         end = 0;
@@ -134,6 +134,10 @@ void tier_leader_observe(struct tier_leader *leader)
         leader->backup_request = request;
         leader->backup_end = leader->eligible_end;
         leader->backup_held = leader->eligible_end < partition->high_watermark;
+    } else if (leader->backup_end < leader->final_end) {
+        /* A deletion also waits for the records that an open transaction has held back. */
+        leader->backup_end = leader->eligible_end;
+        leader->backup_held = leader->eligible_end < leader->final_end;
     }
     arrivals_note(&leader->arrivals, leader->eligible_end, env_now_ns(leader->tier->env));
     if (leader->measured_from != from && !leader->cold_wait) {

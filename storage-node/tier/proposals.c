@@ -184,7 +184,7 @@ void tier_send_backup_report(const struct shard *shard, const struct tier_backup
 {
     struct tier *tier = shard->tier;
 
-    if (tier == NULL || tier->stopping || (report->request == 0 && tier->proposals.report_count >= QUEUED_LISTS_MAX)) {
+    if (tier == NULL || tier->stopping || (report->request <= 0 && tier->proposals.report_count >= QUEUED_LISTS_MAX)) {
         return;
     }
     struct queued_report *queued =

@@ -86,12 +86,6 @@ const char *tier_store_problem(const struct shard *shard)
     return shard->tier != NULL && shard->tier->marker.problem[0] != '\0' ? shard->tier->marker.problem : NULL;
 }
 
-bool tier_awaits_confirmation(const struct shard *shard)
-{
-    return shard->tier != NULL && shard->tier->ownership.role == TIER_OWNER && !shard->tier->owns &&
-           tier_ownership_problem(shard) == NULL && tier_store_problem(shard) == NULL;
-}
-
 static bool marker_is_verified(const struct tier *tier)
 {
     return !tier->stopping && !uuid_is_zero(tier->marker.found) && tier->marker.problem[0] == '\0';

@@ -28,7 +28,7 @@ void tier_propose_start(const struct partition *partition, int64_t offset);
 void tier_truncate(const struct partition *partition, int64_t offset);
 /* Leading: begins now the upload that a request for a backup has made due. */
 void tier_upload_now(const struct partition *partition);
-/* Sends a copy of the report to the active controller, once. A list of copies is dropped if many reports wait. */
+/* Sends a copy of the report to the active controller, once. Unless it is an answer, it is dropped if many wait. */
 void tier_send_backup_report(const struct shard *shard, const struct tier_backup_report *report);
 /* Whether reports have yet to be sent or answered. */
 bool tier_is_reporting(const struct shard *shard);
@@ -48,8 +48,6 @@ bool tier_may_upload(const struct shard *shard);
 const char *tier_store_problem(const struct shard *shard);
 /* Why that confirmation is lacking for longer than a start explains; static. NULL: it is not. */
 const char *tier_ownership_problem(const struct shard *shard);
-/* Whether uploads wait only for that confirmation, as they do for up to 21 s in a rolling restart. */
-bool tier_awaits_confirmation(const struct shard *shard);
 /* Zero until the node knows its cluster. */
 struct uuid tier_cluster_id(const struct shard *shard);
 

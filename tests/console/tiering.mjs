@@ -50,15 +50,15 @@ async function emptyAndRestore(tab, cluster) {
     await tab.go("topics/ledger");
     await tab.see("Last backup");
     await tab.press("Empty");
-    await tab.see("They are backed up first", tab.dialog);
+    await tab.see("They can be restored", tab.dialog);
     await tab.submit("Empty topic", confirmed("ledger"));
     await tab.see("To get the messages back");
     await tab.go("topics/ledger/backups");
-    const row = tab.main.getByRole("row").filter({ has: tab.main.page().getByRole("cell", { name: /^70$/ }) });
+    const row = tab.main.getByRole("row").filter({ hasText: "empty-" });
     await row.first().waitFor();
     await tab.inspect("tiering-backups");
     await row.first().getByRole("button").click();
-    await tab.see("A new topic gets the 70 messages", tab.dialog);
+    await tab.see("A new topic gets the 70 offsets of empty-", tab.dialog);
     await tab.submit("Restore");
     await tab.see("Topic ledger-old is being restored.");
     await cluster.run("status --wait");
@@ -67,5 +67,5 @@ async function emptyAndRestore(tab, cluster) {
 
 export const tieringTests = {
     "a topic is deleted, undeleted and erased": inTab(tiered, deleteAndUndelete),
-    "an emptied topic is restored from the copy that its page lists": inTab(tiered, emptyAndRestore),
+    "an emptied topic is restored from the removal that its page lists": inTab(tiered, emptyAndRestore),
 };

@@ -334,7 +334,7 @@ static void find_deletions(struct change_preview *preview, struct arena *arena)
     }
     if (preview->warning != NULL && of_topic && !preview->creates &&
         is_enabled(preview, "remote.backup.enable", arena) && !is_enabled(preview, "remote.storage.enable", arena)) {
-        warn(preview, arena, "They are backed up first, unless the store is down or a disk is full.", "");
+        warn(preview, arena, "They stay on the disks until a backup has them, unless a disk needs the room.", "");
     }
     if (of_topic && !preview->creates && stops_tiering(preview, arena)) {
         warn(preview, arena, "The records that are only in the store will be deleted.", "");

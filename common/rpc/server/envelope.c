@@ -15,7 +15,7 @@
 /* Of envelope.kmsg. */
 #define TAG_PINNED_IDS 10000
 #define TAG_PINNED_OFFSET 10001
-#define TAG_WAITED_MS 10002
+#define TAG_TRACKED 10002
 #define PRINCIPAL_VERSION 0
 #define PRINCIPAL_TYPE STRING("User")
 #define PREFIX_SIZE (sizeof(PRINCIPAL_PREFIX) - 1)
@@ -193,8 +193,7 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
     request->role = role_of_sender(request, &sender);
     request->pins = (struct topic_pins){.ids = envelope.pinned_ids,
                                         .offset = envelope.pinned_offset,
-                                        .tracked = envelope.waited_ms >= 0,
-                                        .waited_ms = envelope.waited_ms > 0 ? envelope.waited_ms : 0};
+                                        .tracked = envelope.tracked >= 0};
     reader_init(reader, envelope.request_data, reader->arena);
     return true;
 }
@@ -232,8 +231,8 @@ static void write_pins(struct writer *writer, const struct topic_pins *pins, boo
     write_int64(writer, pins->offset);
     write_tag_end(writer, mark);
     if (is_request) {
-        mark = write_tag_begin(writer, TAG_WAITED_MS);
-        write_int32(writer, pins->waited_ms);
+        mark = write_tag_begin(writer, TAG_TRACKED);
+        write_int32(writer, 0);
         write_tag_end(writer, mark);
     }
 }

@@ -6,6 +6,8 @@
 #include "controller/console/api/handlers.h"
 #include "wire/incremental_alter_configs.h"
 
+#define BACKUP_POLL_MS 250
+
 struct deleted_topic_row {
     struct string name;
     struct string id;
@@ -61,17 +63,39 @@ static struct outcome tier_change_outcome(const void *response)
     return (struct outcome){result.error_code, result.error_message};
 }
 
+/* The backup of a removal may still be on its way, which send_restore waits for. */
+static struct outcome restore_outcome(const void *response)
+{
+    const struct outcome outcome = tier_change_outcome(response);
+
+    return outcome.code == ERROR_OFFSET_NOT_AVAILABLE ? (struct outcome){ERROR_NONE, STRING_NULL} : outcome;
+}
+
 /* NULL if the request has failed. */
 static const void *send_tier_change(struct request *request, struct tier_change change, bool validate_only)
 {
+    const bool restores = change.operation == TIER_RESTORE;
     struct incremental_alter_configs_request body;
 
     tier_change_request(&body, &change);
     body.validate_only = validate_only;
-    return request_change(
-        request,
-        &(struct api_call){API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, true, &body, tier_change_outcome},
-        validate_only);
+    return request_change(request,
+                          &(struct api_call){API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION, true, &body,
+                                             restores ? restore_outcome : tier_change_outcome},
+                          validate_only);
+}
+
+static const void *send_restore(struct request *request, struct tier_change change, bool validate_only)
+{
+    for (int waited_ms = 0;; waited_ms += BACKUP_POLL_MS) {
+        const void *response = send_tier_change(request, change, validate_only);
+        const struct outcome outcome = response != NULL ? tier_change_outcome(response) : (struct outcome){0};
+
+        if (outcome.code == ERROR_NONE || waited_ms >= CHANGE_TIMEOUT_MS) {
+            return response != NULL && request_check(request, outcome.code, outcome.message) ? response : NULL;
+        }
+        request_pause(request, BACKUP_POLL_MS);
+    }
 }
 
 /* Applies `change` to the tombstone that the path names. */
@@ -107,7 +131,7 @@ static void write_partitions_without_copy(struct request *request, const struct 
         const struct topic_partition partition = {topic_image_id(topic), i};
         const struct chosen_copy copy = tier_chosen_copy(request->loop.image, partition);
 
-        if (!tier_undeleted_has_copy(request->loop.image, partition)) {
+        if (tier_lacks_copy(request->loop.image, partition)) {
             json_number(request->json, i);
             any = true;
         } else if (copy.skipped) {
@@ -166,16 +190,19 @@ void restore_topic(struct request *request)
     const struct topic_image *topic = request_topic(request, request->name, ACL_DESCRIBE);
     struct tier_change change = tier_change_of(TIER_RESTORE, topic != NULL ? topic_image_id(topic) : UUID_ZERO);
     const bool validate_only = body_flag(request, "validate_only");
+    const struct string removal = body_text(request, "removal", REMOVAL_NAME_MAX, OPTIONAL);
 
     change.new_name = body_text(request, "name", TOPIC_NAME_LENGTH_MAX, REQUIRED);
-    change.before_ms = body_integer(request, "before_ms", (struct bounds){1, INT64_MAX, 0}, REQUIRED);
+    change.before_ms = body_integer(request, "before_ms", (struct bounds){1, INT64_MAX, 0},
+                                    removal.data != NULL ? OPTIONAL : REQUIRED);
+    change.removal = removal.data != NULL ? removal : STRING("");
     change.replication_factor =
         (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL);
     change.skip_space_check = body_flag(request, "force");
     /* With an id, a change that is sent again after a lost answer finds the topic that it created. */
     runtime_fill_random(&change.request_id, sizeof(change.request_id));
     change.request_id |= 1;
-    const void *response = send_tier_change(request, change, validate_only);
+    const void *response = send_restore(request, change, validate_only);
 
     if (response == NULL) {
         return;
@@ -187,7 +214,8 @@ void restore_topic(struct request *request)
     json_member_bool(request->json, "ok", true);
     json_member_known(request->json, "records", listed ? result.preview->records : -1);
     json_member_known(request->json, "bytes", listed ? result.preview->bytes : -1);
-    json_member_known(request->json, "copied_ms", listed ? result.preview->before_ms - 1 : -1);
+    json_member_known(request->json, "copied_ms", listed && removal.data == NULL ? result.preview->before_ms - 1 : -1);
+    json_member_number(request->json, "lost_offsets", listed ? result.preview->lost : 0);
     if (!validate_only) {
         write_copy_faults(request, result.topic_id,
                           "The new topic exists, but whether the store has its records is not known yet. A partition "

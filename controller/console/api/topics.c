@@ -6,6 +6,7 @@
 #include "common/tier/earlier_copies.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/sample/clock.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
 #include "wire/delete_records.h"
@@ -75,7 +76,7 @@ static void write_topic_tiering(struct request *request, const struct topic_imag
     if (tier_has_copies(sources.image, topic)) {
         const int64_t retention_ms = topic_config_backup_retention_ms(&sources);
         const struct tier_backup_status backup =
-            tier_backup_status_of(sources.image, topic, retention_ms, request->arena);
+            tier_backup_status_of(sources.image, topic, retention_ms, clock_wall_ms(), request->arena);
 
         json_name(request->json, "backup");
         tier_backup_status_json(&backup, request->json);
@@ -138,7 +139,8 @@ void delete_topic(struct request *request)
 }
 
 /* NULL if the node leads none of the topic's partitions. */
-static struct call *send_deletion(struct request *request, const struct topic_image *topic, int32_t node)
+static struct call *send_deletion(struct request *request, const struct topic_image *topic, int32_t node,
+                                  int64_t removal_ms)
 {
     const int32_t count = topic_image_partition_count(topic);
     struct delete_records_request *body = arena_need(request->arena, 1, sizeof(*body));
@@ -161,7 +163,7 @@ static struct call *send_deletion(struct request *request, const struct topic_im
         }
     }
     *body = (struct delete_records_request){
-        .topics = wanted, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS * 4 / 5, .manual = true};
+        .topics = wanted, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS * 4 / 5, .removal_ms = removal_ms};
     return link_add(request->link, node_server(node), API_DELETE_RECORDS, 2, body);
 }
 
@@ -185,14 +187,15 @@ void empty_topic(struct request *request)
     struct call **calls = arena_need(request->arena, node_count + 1, sizeof(struct call *));
     int16_t error = ERROR_LEADER_NOT_AVAILABLE;
     int32_t emptied = 0;
-    int64_t copied_ms = 0;
+    const int64_t removal_ms = clock_wall_ms();
+    struct string removal = STRING_NULL;
     struct string gap = STRING_NULL;
 
     if (topic == NULL) {
         return;
     }
     for (size_t i = 0; i < node_count; i++) {
-        calls[i] = send_deletion(request, topic, image_broker_at(request->loop.image, i)->id);
+        calls[i] = send_deletion(request, topic, image_broker_at(request->loop.image, i)->id, removal_ms);
     }
     link_wait(request->link, CHANGE_TIMEOUT_MS);
     for (size_t i = 0; i < node_count; i++) {
@@ -210,7 +213,7 @@ void empty_topic(struct request *request)
             } else {
                 error = row->error_code;
             }
-            copied_ms = int64_max(copied_ms, row->copied_ms);
+            removal = row->removal.size > 0 ? row->removal : removal;
             gap = gap.data != NULL ? gap : row->backup_gap;
         }
     }
@@ -222,8 +225,8 @@ void empty_topic(struct request *request)
     }
     json_begin_object(request->json);
     json_member_bool(request->json, "ok", true);
-    if (copied_ms > 0 && copied_ms < INT64_MAX) {
-        json_member_number(request->json, "restore_before_ms", copied_ms + 1);
+    if (removal.size > 0) {
+        json_member_string(request->json, "removal", removal);
     }
     if (gap.data != NULL) {
         json_member_string(request->json, "backup_gap", gap);

@@ -2,11 +2,11 @@
 #include "controller/state/partitions/partition_table.h"
 
 #include "common/base/ids.h"
-#include "common/metadata/log_starts.h"
 #include "controller/state/nodes/broker_table.h"
 #include "controller/state/partitions/election.h"
 #include "controller/state/repeats.h"
 #include "controller/state/tier/final_backup.h"
+#include "controller/state/tier/removal_table.h"
 #include "controller/state/tier/tier_table.h"
 
 #include "wire/alter_partition.h"
@@ -183,9 +183,7 @@ static int16_t alter_log_start(const struct alteration *alteration,
                                const struct alter_partition_request_log_starts *wanted)
 {
     const struct decision *decision = alteration->decision;
-    const struct topic_partition partition = {wanted->topic_id, wanted->partition_index};
     const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
-    const struct log_start present = image_log_start(decision->image, partition);
     struct partition_image row;
 
     if (topic == NULL || !topic_image_partition(topic, wanted->partition_index, &row)) {
@@ -194,11 +192,7 @@ static int16_t alter_log_start(const struct alteration *alteration,
     if (row.leader != alteration->broker_id || row.leader_epoch != wanted->leader_epoch) {
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     }
-    /* A new epoch may lower the offset: its leader has applied the old one as far as its log reached. */
-    if (wanted->offset > (present.leader_epoch == wanted->leader_epoch ? present.offset : 0)) {
-        record_list_add_log_start(decision->records, decision->arena, partition,
-                                  (struct log_start){.offset = wanted->offset, .leader_epoch = wanted->leader_epoch});
-    }
+    removal_table_move_start(decision, topic, wanted);
     return ERROR_NONE;
 }
 

@@ -78,8 +78,21 @@ static struct string reserve_partition(const struct decision *decision, const st
     return STRING_NULL;
 }
 
-struct string restore_space_refusal(const struct decision *decision, struct restore_source source, size_t first)
+static int64_t *removal_bytes(const struct decision *decision, struct uuid topic_id, const struct named_removal *named)
 {
+    const int32_t count = topic_image_partition_count(image_topic_by_id(decision->image, topic_id));
+    int64_t *bytes = arena_need(decision->arena, (size_t)count, sizeof(*bytes));
+
+    for (const struct removal_part *part = named->parts; part != NULL; part = part->next) {
+        bytes[part->partition] = part->removal.gone ? 0 : int64_min(part->removal.bytes, CAPACITY_REPLICA_MAX);
+    }
+    return bytes;
+}
+
+struct string restore_space_refusal(const struct decision *decision, struct restore_source source,
+                                    const struct named_removal *named, size_t first)
+{
+    const int64_t *removed = named != NULL ? removal_bytes(decision, source.topic_id, named) : NULL;
     const struct topic_image *topic;
     struct string refusal = STRING_NULL;
 
@@ -91,8 +104,10 @@ struct string restore_space_refusal(const struct decision *decision, struct rest
             const struct partition_record *partition = decision->records->records[i].message;
             const int32_t index = partition->partition_id;
             const int64_t present = decision->partition_sizes != NULL ? decision->partition_sizes[index] : -1;
+            const int64_t bytes =
+                removed != NULL ? removed[index] : download_bytes(decision->image, source, index, present);
 
-            refusal = reserve_partition(decision, partition, download_bytes(decision->image, source, index, present));
+            refusal = reserve_partition(decision, partition, bytes);
         }
     }
     return refusal;

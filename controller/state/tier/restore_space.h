@@ -7,7 +7,8 @@
 
 /* The decision's records from `first` on create the restored topic. Returns null, or a message in the decision's arena
  * about a disk that it would fill beyond the limit, together with the downloads that are in progress. Disks and sizes
- * that are not known count as fitting. */
-struct string restore_space_refusal(const struct decision *decision, struct restore_source source, size_t first);
+ * that are not known count as fitting. `named` is the removal that it gets, or NULL. */
+struct string restore_space_refusal(const struct decision *decision, struct restore_source source,
+                                    const struct named_removal *named, size_t first);
 
 #endif

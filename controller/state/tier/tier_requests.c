@@ -30,6 +30,9 @@ bool tier_table_request(const struct decision *decision, enum tier_operation ope
         tier_backup_state_store(decision->records, decision->image, &state);
         return true;
     }
+    if (operation == TIER_REPAIR || operation == TIER_FORCE_REPAIR) {
+        tier_notices_clear(decision->records, decision->image);
+    }
     /* This ends an earlier consent at once, even if the controller cannot reach the store. */
     if (operation == TIER_REPAIR && ownership.accepts_loss) {
         ownership.accepts_loss = false;

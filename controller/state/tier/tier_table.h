@@ -4,6 +4,7 @@
 
 #include "common/tier/tier.h"
 #include "controller/state/decision.h"
+#include "controller/state/tier/final_backup.h"
 
 struct alter_partition_request;
 struct alter_partition_response;
@@ -17,8 +18,11 @@ void tier_table_propose(const struct decision *decision, const struct alter_part
 
 /* --- tombstones --- */
 
+/* For how long the topic could be undeleted, in milliseconds; 0: not at all. */
+int64_t tier_table_undelete_ms(const struct decision *decision, const struct topic_image *topic);
 /* Call before a topic's removal is recorded. Returns for how long it can be undeleted. */
-int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge);
+int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge,
+                                 const struct final_backup *backup);
 /* Call when remote.backup.enable of a topic is turned off. */
 void tier_table_keep_copies(const struct decision *decision, const struct topic_image *topic);
 /* Decides the request's tier_change, and sets only tier_result of the response. */

@@ -9,6 +9,7 @@
 #include "common/tier/stored.h"
 #include "controller/state/dead_letter_config.h"
 #include "controller/state/tier/final_backup.h"
+#include "controller/state/tier/removal_table.h"
 #include "controller/state/tier/restore_space.h"
 #include "controller/state/topics/replica_growth.h"
 #include "controller/state/topics/topic_table.h"
@@ -23,7 +24,7 @@
 
 /* --- deletion --- */
 
-static int64_t undelete_ms_of(const struct decision *decision, const struct topic_image *topic)
+int64_t tier_table_undelete_ms(const struct decision *decision, const struct topic_image *topic)
 {
     const struct topic_config_sources sources = {
         .image = decision->image, .config = decision->config, .broker_id = -1, .topic = topic_image_name(topic)};
@@ -40,7 +41,7 @@ static int64_t expiry_after(const struct decision *decision, int64_t duration_ms
 
 void tier_table_keep_copies(const struct decision *decision, const struct topic_image *topic)
 {
-    const int64_t undelete_ms = undelete_ms_of(decision, topic);
+    const int64_t undelete_ms = tier_table_undelete_ms(decision, topic);
     const struct uuid id = topic_image_id(topic);
 
     if (undelete_ms > 0 || tier_kept_copies_expiry(decision->image, id) >= 0) {
@@ -100,7 +101,8 @@ static struct tier_tombstone tombstone_of(const struct image *image, const struc
     return tombstone;
 }
 
-int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge)
+int64_t tier_table_topic_deleted(const struct decision *decision, const struct topic_image *topic, bool purge,
+                                 const struct final_backup *backup)
 {
     const struct image *image = decision->image;
     const bool copied = tier_has_copies(image, topic);
@@ -108,13 +110,17 @@ int64_t tier_table_topic_deleted(const struct decision *decision, const struct t
     if (!tier_was_used(image, topic_image_id(topic))) {
         return 0;
     }
-    const int64_t undelete_ms = purge ? 0 : undelete_ms_of(decision, topic);
+    const int64_t undelete_ms = purge ? 0 : tier_table_undelete_ms(decision, topic);
     struct tier_tombstone tombstone = tombstone_of(decision->image, topic);
 
     tombstone.deleted_ms = decision->now_ms;
     tombstone.erasing = undelete_ms == 0;
     tombstone.expires_ms = expiry_after(decision, undelete_ms);
-    tombstone.backup_incomplete = !tombstone.erasing && final_backup_of(decision, topic).gap.data != NULL;
+    tombstone.backup_incomplete = backup->gap.data != NULL;
+    if (backup->needs_room) {
+        tier_notice_store(decision->records, image, NOTICE_GIVEN_UP, tombstone.name, -1,
+                          STRING("all since the last backup of the deleted topic"));
+    }
     tier_undeleting_store(decision->records, image, tombstone.topic_id, false);
     tier_backup_request_store(decision->records, image, tombstone.topic_id, (struct backup_request){0});
     for (int32_t i = 0; i < tombstone.partition_count; i++) {
@@ -135,6 +141,7 @@ struct tier_step {
     const struct tier_change *change;
     struct tier_change_result *result;
     struct tier_tombstone tombstone;
+    bool dry;
 };
 
 static bool refuse_step(const struct tier_step *step, int16_t error, struct string message)
@@ -285,6 +292,10 @@ static void inherit(const struct tier_step *step, struct uuid id, bool tiered, i
         const int64_t kept_ms = int64_max(undelete_ms, backup_retention_ms);
 
         tier_kept_copies_store(records, image, id, expiry_after(step->decision, kept_ms));
+        removal_table_inherit(step->decision,
+                              (struct removal_scope){old_id, step->tombstone.partition_count, kept_ms,
+                                                     step->decision->now_ms},
+                              id);
     }
     for (size_t i = 0; !uuid_is_zero(former); former = tier_former_id_at(image, old_id, i++)) {
         tier_former_id_store(records, image, id, former);
@@ -344,12 +355,14 @@ static bool undelete(const struct tier_step *step)
     return true;
 }
 
-/* Why the topic has no backup from before the time; NULL: it may have one. */
-static const char *restore_refusal(const struct decision *decision, const struct topic_image *topic, int64_t before_ms)
+/* Why the topic has no such backup; NULL: it may have one. */
+static const char *restore_refusal(const struct decision *decision, const struct topic_image *topic,
+                                   struct restore_source source)
 {
+    const int64_t before_ms = source.before_ms;
     const struct image *image = decision->image;
     int64_t latest_ms = decision->now_ms;
-    bool has_earlier = false;
+    bool has_earlier = source.of_removal;
 
     if (tier_is_enabled(image, topic_image_name(topic))) {
         return "A tiered topic has no earlier backups.";
@@ -436,12 +449,65 @@ static bool is_restored(const struct tier_step *step)
     return true;
 }
 
+/* False: the step is refused, or the backup is still being made. The records that hasten it are then kept. */
+static bool removal_is_restorable(const struct tier_step *step, const struct named_removal *named)
+{
+    if (named == NULL) {
+        return refuse_step(step, ERROR_RESOURCE_NOT_FOUND,
+                           STRING("The topic has no removal of that name, or its backup has expired."));
+    }
+    if (named->records == 0 && named->lost > 0) {
+        return refuse_step(step, ERROR_POLICY_VIOLATION,
+                           STRING("The records of that removal are lost. An earlier backup may have some of them."));
+    }
+    if (named->kept_ms < 0 && !step->dry) {
+        removal_table_hasten(step->decision, step->change->topic_id, named);
+        return refuse_step(step, ERROR_OFFSET_NOT_AVAILABLE,
+                           STRING("The records are safe on the nodes, but their backup has not ended. Try again."));
+    }
+    return true;
+}
+
+/* `named` is the removal to restore, or NULL. */
+static bool begin_restore(struct tier_step *step, const struct topic_image *original, const struct named_removal *named)
+{
+    const struct decision *decision = step->decision;
+    const struct tier_change *change = step->change;
+    const struct restore_source source = {change->topic_id, change->before_ms, change->request_id,
+                                          change->removal.size > 0};
+    const char *refusal = restore_refusal(decision, original, source);
+    const size_t first = decision->records->count;
+
+    if (refusal != NULL) {
+        return refuse_step(step, ERROR_POLICY_VIOLATION, string_of(refusal));
+    }
+    if ((source.of_removal && !removal_is_restorable(step, named)) || !create_restored(step)) {
+        return false;
+    }
+    const struct string lack =
+        change->skip_space_check ? STRING_NULL : restore_space_refusal(decision, source, named, first);
+
+    if (lack.data != NULL) {
+        step->result->topic_id = UUID_ZERO;
+        return refuse_step(step, ERROR_POLICY_VIOLATION, lack);
+    }
+    tier_restore_source_store(decision->records, decision->image, step->result->topic_id, source);
+    for (const struct removal_part *part = named != NULL ? named->parts : NULL; part != NULL; part = part->next) {
+        if (part->removal.start < part->removal.end && !part->removal.gone) {
+            tier_restored_removal_store(decision->records, decision->image,
+                                        (struct topic_partition){step->result->topic_id, part->partition},
+                                        &part->removal);
+        }
+    }
+    return true;
+}
+
 /* The new topic downloads the original's objects, but does not own them. */
 static bool restore(struct tier_step *step)
 {
     const struct decision *decision = step->decision;
-    const struct restore_source source = {step->change->topic_id, step->change->before_ms, step->change->request_id};
-    const struct topic_image *original = image_topic_by_id(decision->image, source.topic_id);
+    const struct tier_change *change = step->change;
+    const struct topic_image *original = image_topic_by_id(decision->image, change->topic_id);
 
     if (original == NULL) {
         return refuse_step(step, ERROR_UNKNOWN_TOPIC_ID, STRING("The topic does not exist."));
@@ -453,32 +519,24 @@ static bool restore(struct tier_step *step)
     if (!may_on_name(step, ACL_READ)) {
         return false;
     }
-    if (source.before_ms <= 0 || step->change->new_name.size == 0) {
-        return refuse_step(step, ERROR_INVALID_REQUEST, STRING("A restore needs a time after 1970 and a new name."));
+    if ((change->before_ms > 0) == (change->removal.size > 0) || change->new_name.size == 0) {
+        return refuse_step(step, ERROR_INVALID_REQUEST,
+                           STRING("A restore needs a new name, and either a removal or a time after 1970."));
     }
-    if (!is_restored(step)) {
-        const char *refusal = restore_refusal(decision, original, source.before_ms);
-        const size_t first = decision->records->count;
+    const struct named_removal *named =
+        change->removal.size > 0 ? removal_table_find(decision, original, change->removal) : NULL;
 
-        if (refusal != NULL) {
-            return refuse_step(step, ERROR_POLICY_VIOLATION, string_of(refusal));
-        }
-        if (!create_restored(step)) {
-            return false;
-        }
-        const struct string lack = step->change->skip_space_check ? STRING_NULL
-                                                                  : restore_space_refusal(decision, source, first);
-
-        if (lack.data != NULL) {
-            step->result->topic_id = UUID_ZERO;
-            return refuse_step(step, ERROR_POLICY_VIOLATION, lack);
-        }
-        tier_restore_source_store(decision->records, decision->image, step->result->topic_id, source);
+    if (!is_restored(step) && !begin_restore(step, original, named)) {
+        return step->result->error_code == ERROR_OFFSET_NOT_AVAILABLE;
     }
     step->result->preview = arena_need(decision->arena, 1, sizeof(*step->result->preview));
-    step->result->preview_count = tier_restore_preview(decision->image, original, source.before_ms,
-                                                       step->result->preview);
-    step->result->name = arena_copy_string(decision->arena, step->change->new_name);
+    if (named != NULL) {
+        step->result->preview[step->result->preview_count++] = tier_removal_preview(named);
+    } else if (change->before_ms > 0) {
+        step->result->preview_count =
+            tier_restore_preview(decision->image, original, change->before_ms, step->result->preview);
+    }
+    step->result->name = arena_copy_string(decision->arena, change->new_name);
     return true;
 }
 
@@ -599,7 +657,7 @@ void tier_table_alter(const struct decision *decision, const struct incremental_
                       struct incremental_alter_configs_response *response)
 {
     const size_t before = decision->records->count;
-    struct tier_step step = {.decision = decision, .change = request->tier_change};
+    struct tier_step step = {.decision = decision, .change = request->tier_change, .dry = request->validate_only};
 
     if (request->tier_change_count <= 0) {
         return;

@@ -3,6 +3,7 @@
 
 #include "common/metadata/topic_pins.h"
 #include "common/mirror/mirror.h"
+#include "common/tier/tier.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/repeats.h"
 #include "controller/state/tier/final_backup.h"
@@ -98,13 +99,26 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
         fail(row, ERROR_POLICY_VIOLATION, protection);
         return;
     }
+    const bool undoable = !deletion->purge && tier_was_used(decision->image, row->topic_id) &&
+                          tier_table_undelete_ms(decision, target->topic) > 0;
+    const struct final_backup backup = undoable ? final_backup_of(decision, target->topic) : (struct final_backup){0};
+
+    if (backup.refusal.data != NULL) {
+        fail(row, ERROR_KAFKA_STORAGE_ERROR, backup.refusal);
+        return;
+    }
     if (!mutation_budget_take(decision->mutations, topic_image_partition_count(target->topic))) {
         fail(row, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING(MUTATION_REFUSAL_TEXT));
         return;
     }
     mirror_table_topic_deleted(decision, row->name);
     replica_growth_end(decision, row->topic_id);
-    row->undelete_ms = tier_table_topic_deleted(decision, target->topic, deletion->purge);
+    row->undelete_ms = tier_table_topic_deleted(decision, target->topic, deletion->purge, &backup);
+    row->backed_up = backup.complete;
+    row->backup_gap = backup.gap;
+    if (backup.pending) {
+        decision->backup_wait->waiting = true;
+    }
     record = record_list_add(decision->records, METADATA_REMOVE_TOPIC_RECORD);
     record->topic_id = row->topic_id;
 }
@@ -151,26 +165,12 @@ static const enum repeat *find_repeats(const struct deletion *deletion)
     return repeats_find(keys, deletion->count, arena);
 }
 
-/* Notes in the rows what the store has of the topics that can be undeleted. While one of their backups is pending, it
- * replaces the decision's records from `first` on, so that the request deletes all its topics in one later decision. */
-static void await_backups(const struct deletion *deletion, size_t first, struct delete_topics_response_responses *rows)
+/* Replaces the decision's records from `first` on, so that the request deletes all its topics in one later decision. */
+static void await_backups(const struct deletion *deletion, size_t first,
+                          const struct delete_topics_response_responses *rows)
 {
     const struct decision *decision = deletion->decision;
-    bool pending = false;
 
-    for (int32_t i = 0; i < deletion->count && !pending; i++) {
-        if (rows[i].undelete_ms > 0) {
-            const struct final_backup backup = final_backup_of(decision, deletion->targets[i].topic);
-
-            pending = backup.pending;
-            rows[i].backed_up = backup.complete;
-            rows[i].backup_gap = backup.gap;
-        }
-    }
-    if (!pending) {
-        return;
-    }
-    decision->backup_wait->waiting = true;
     record_list_truncate(decision->records, first);
     for (int32_t i = 0; i < deletion->count; i++) {
         if (rows[i].undelete_ms > 0) {
@@ -195,6 +195,8 @@ void topic_table_delete(const struct decision *decision, int16_t version, const 
     for (int32_t i = 0; i < deletion.count; i++) {
         delete_one(&deletion, &deletion.targets[i], repeats[i] != REPEAT_NONE, &response->responses[i]);
     }
-    await_backups(&deletion, first, response->responses);
+    if (decision->backup_wait != NULL && decision->backup_wait->waiting) {
+        await_backups(&deletion, first, response->responses);
+    }
     topic_policy_destroy(deletion.policy);
 }

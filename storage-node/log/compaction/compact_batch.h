@@ -71,5 +71,9 @@ int64_t compact_batch_learn(struct batch_compactor *compactor, struct bytes batc
  * order from the start of the log: whether a marker is retained depends on the records before it. */
 struct bytes compact_batch(struct batch_compactor *compactor, struct bytes batch, const struct batch_header *header,
                            const struct compact_rules *rules, bool keep_range);
+/* Returns the batch without its records from `end` on, which must not be above its last offset. The result ends exactly
+ * at `end`, and is valid until the next call. Size 0: the batch cannot be read. */
+struct bytes compact_batch_cut(struct batch_compactor *compactor, struct bytes batch, const struct batch_header *header,
+                               int64_t end);
 
 #endif

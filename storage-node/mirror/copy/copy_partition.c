@@ -22,6 +22,7 @@
 #define COPY_BACKOFF_MAX_NS NS_PER_SECOND
 /* A log cannot be cut while a write or sync of it is in flight. */
 #define CUT_RETRY_NS (2 * NS_PER_MS)
+#define BACKUP_POLL_NS (100 * NS_PER_MS)
 
 static const char UNDER_MIN_ISR[] = "the partition has fewer in-sync replicas than min.insync.replicas";
 
@@ -294,7 +295,7 @@ static void copy_read_last(struct copy *copy, int64_t offset)
     struct mirror_copier *copier = copy->copier;
     struct batch_header header = {.base_offset = offset, .max_timestamp = TIMESTAMP_NONE};
     struct partition_read wanted = {
-        .offset = offset, .end = offset + 1, .header = &header, .remote = true};
+        .offset = offset, .end = offset + 1, .header = &header, .remote = partition_remote(copy->partition) != NULL};
     struct log_slice slice;
 
     if ((copy->read != NULL && copy->read->waiting) || partition_log_written_end(copy->partition->log) <= offset) {
@@ -337,7 +338,7 @@ static bool copy_delete_before(struct partition *partition, int64_t offset)
         return false;
     }
     /* The start moves even if the files cannot be deleted now, unless the log is offline. */
-    (void)!partition_delete_before(partition, offset);
+    (void)!replica_remove_before(partition, offset, REMOVAL_SOURCE_TRIM, 0);
     return true;
 }
 
@@ -370,7 +371,13 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
         !copy_delete_before(partition, uploaded_end)) {
         return;
     }
-    if (replica_discard_action(partition, &cut) == DISCARD_REPAIR_FIRST) {
+    const enum discard_action action = replica_discard_action(partition, &cut);
+
+    if (action == DISCARD_WAIT) {
+        env_timer_start(copy->copier->env, &copy->retry, BACKUP_POLL_NS);
+        return;
+    }
+    if (action == DISCARD_REPAIR_FIRST) {
         copy_pause(copy, "the log is damaged, and the reversal waits for an intact replica");
         return;
     }

@@ -52,25 +52,33 @@ static bool partition_retains_itself(const struct partition *partition)
            (remote == NULL || remote->pointer.start_offset == remote->pointer.end_offset);
 }
 
-/* Deletes the expired records below `limit`. Those that have to wait for a backup are noted in `held_expiry`. Returns
- * what it has cost. */
+/* Removes the expired records below `limit`. Returns what it has cost. */
 static uint32_t partition_retain(struct partition *partition, int64_t limit)
 {
     const int64_t now_ms = env_earliest_ms(partition->set->env);
     struct partition_log *log = partition->log;
     struct log_expired expired;
 
-    partition->held_expiry = 0;
-    /* Past `limit`, the caller's records are gone, and later ones have yet to ask for their backup. */
     if (!replica_may_expire(partition) || !partition_retains_itself(partition) ||
         partition_log_start_offset(log) >= limit) {
         return 0;
     }
+    const int64_t bound = int64_min(limit, partition->high_watermark);
     const int64_t end = int64_min(partition_log_retention_end(log, now_ms, partition->high_watermark), limit);
-    const int64_t bound = int64_min(int64_min(replica_removable_end(partition, end), limit), partition->high_watermark);
+    const struct backup_cover cover =
+        end > partition_log_start_offset(log) ? replica_backup_cover(partition) : (struct backup_cover){0};
+
+    /* Ordinary expiry must not pass records that wait for their backup either. */
+    if (cover.enabled && (cover.watched || partition_hides_records(partition))) {
+        if (partition->role.leader && end > partition_start_offset(partition)) {
+            partition_hide_before(partition, end, cover.watched ? REMOVAL_RETENTION : REMOVAL_EXPIRY, 0);
+            trace_info("records_expired", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                       T_INT("log_start_offset", end));
+        }
+        return WORK_COST;
+    }
     const bool deleted = partition_log_retain(log, now_ms, bound, &expired);
 
-    partition->held_expiry = bound < end ? end : 0;
     if ((partition->role.replica_count > 1 || bound < partition->high_watermark) &&
         partition_log_expire_committed(log, now_ms, bound)) {
         expired.old = true;
@@ -123,9 +131,8 @@ void replica_set_expire_below(struct partition *partition, int64_t end)
         partition_flush(partition); /* retention leaves a log with a queue alone */
     }
     if (partition->state == PARTITION_ONLINE &&
-        (partition_retain(partition, int64_max(end, partition_oversize_end(partition))) > 0 ||
-         partition->held_expiry > 0)) {
-        replica_set_activate(partition); /* maintenance removes the files, or waits for the backup */
+        partition_retain(partition, int64_max(end, partition_oversize_end(partition))) > 0) {
+        replica_set_activate(partition); /* maintenance removes the files */
     }
 }
 
@@ -153,9 +160,6 @@ static uint32_t replica_set_care_for(struct partition *partition, int64_t now_ms
         cost += partition_maintain(partition, now_ms);
         cost += (uint32_t)partition_log_expire_producers(partition->log) / PRODUCERS_PER_COST;
         partition_advance(partition);
-    }
-    if (partition->state == PARTITION_ONLINE && partition->held_expiry > 0) {
-        cost += partition_retain(partition, partition->held_expiry);
     }
     replica_set_inspect(partition);
     return cost + LOOK_COST;
@@ -261,7 +265,7 @@ static bool replica_set_needs_care(struct replica_set *set, struct partition *pa
     if (partition->state != PARTITION_ONLINE) {
         return false;
     }
-    busy |= partition->held_expiry > 0;
+    busy |= replica_review_hidden(partition);
     busy |= replica_repair_review(partition);
     busy |= partition_review_isr(partition);
     busy |= !replica_journal_add(set, partition);
@@ -338,7 +342,7 @@ static uint32_t replica_set_check_one(struct replica_walk *walk, struct partitio
     if (partition->state == PARTITION_ONLINE) {
         cost += partition_retain(partition, partition_expiry_limit(partition));
     }
-    if (replica_set_compact(walk->set, partition) || partition->held_expiry > 0 ||
+    if (replica_set_compact(walk->set, partition) ||
         (partition->state == PARTITION_ONLINE && !partition_log_quiet(partition->log))) {
         replica_set_activate(partition);
     }

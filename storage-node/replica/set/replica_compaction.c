@@ -61,7 +61,8 @@ static enum compaction_need partition_compaction_need(struct partition *partitio
         return need;
     }
     const int64_t end = int64_min(partition_log_active_base(partition->log), partition_stable_end(partition));
-    const int64_t removable = replica_removable_end(partition, end);
+    const struct backup_cover cover = replica_backup_cover(partition);
+    const int64_t removable = cover.watched && !cover.needs_room ? cover.end : INT64_MAX;
 
     /* A busy log may begin a segment during every backup, so it does not wait until one has all of them. */
     *bound = removable < end ? removable : partition->high_watermark;

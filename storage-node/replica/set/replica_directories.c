@@ -20,7 +20,7 @@
 /* With less than this fraction of the disk free, nothing is paced. */
 #define FREE_FRACTION_MIN 5
 
-struct removal {
+struct directory_removal {
     struct env_job job;
     struct env_timer pause;
     struct disk *disk;
@@ -42,7 +42,7 @@ static uint64_t removal_hash(const char *path)
 
 static bool removal_is(const void *value, const void *key)
 {
-    return strcmp(((const struct removal *)value)->path, key) == 0;
+    return strcmp(((const struct directory_removal *)value)->path, key) == 0;
 }
 
 bool replica_set_removes(const struct replica_set *set, const char *path)
@@ -69,7 +69,7 @@ bool replica_set_closes(const struct replica_set *set, struct uuid topic_id, str
 
 void replica_set_end_removals(struct replica_set *set)
 {
-    struct removal *removal;
+    struct directory_removal *removal;
     size_t at = 0;
 
     while ((removal = map_next(&set->removals, &at)) != NULL) {
@@ -79,7 +79,7 @@ void replica_set_end_removals(struct replica_set *set)
 }
 
 /* False: the rest is to be deleted at once, which is also the response to any failure. */
-static bool removal_step(struct removal *removal)
+static bool removal_step(struct directory_removal *removal)
 {
     struct disk_space space;
     uint64_t began_ns;
@@ -100,7 +100,7 @@ static bool removal_step(struct removal *removal)
 
 static void replica_remove_work(struct env_job *job)
 {
-    struct removal *removal = CONTAINER_OF(job, struct removal, job);
+    struct directory_removal *removal = CONTAINER_OF(job, struct directory_removal, job);
 
     removal->more = removal->paced && removal_step(removal);
     if (!removal->more) {
@@ -110,7 +110,7 @@ static void replica_remove_work(struct env_job *job)
 
 static void removal_continue(void *context)
 {
-    struct removal *removal = context;
+    struct directory_removal *removal = context;
 
     removal->paced = !removal->set->stopping;
     removal->may_truncate = true;
@@ -119,7 +119,7 @@ static void removal_continue(void *context)
 
 void replica_set_finish_removals(struct replica_set *set)
 {
-    struct removal *removal;
+    struct directory_removal *removal;
     size_t at = 0;
 
     while ((removal = map_next(&set->removals, &at)) != NULL) {
@@ -130,7 +130,7 @@ void replica_set_finish_removals(struct replica_set *set)
     }
 }
 
-static void removal_pause(struct removal *removal)
+static void removal_pause(struct directory_removal *removal)
 {
     struct replica_set *set = removal->set;
     uint64_t pause_ns;
@@ -146,7 +146,7 @@ static void removal_pause(struct removal *removal)
 
 static void replica_remove_done(struct env_job *job)
 {
-    struct removal *removal = CONTAINER_OF(job, struct removal, job);
+    struct directory_removal *removal = CONTAINER_OF(job, struct directory_removal, job);
 
     if (removal->more && removal->set != NULL) { /* otherwise the next start deletes the rest */
         removal_pause(removal);
@@ -194,7 +194,7 @@ static enum status replica_set_retire(struct replica_set *set, const char *path,
 
 static void replica_set_start_removal(struct replica_set *set, const char *path, bool in_place)
 {
-    struct removal *removal = memory_alloc_zero(1, sizeof(*removal));
+    struct directory_removal *removal = memory_alloc_zero(1, sizeof(*removal));
 
     removal->path = memory_copy_text(path, strlen(path));
     removal->disk = set->env->disk;

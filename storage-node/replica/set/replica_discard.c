@@ -1,6 +1,7 @@
 /* Applies discard_rules.h to a partition, and reports the records that its log has set aside. */
 #include "common/base/integers.h"
 #include "common/base/memory.h"
+#include "common/tier/backup_state.h"
 #include "common/trace/trace.h"
 #include "storage-node/replica/set/replica_set.h"
 
@@ -41,9 +42,13 @@ enum discard_action replica_discard_action(const struct partition *partition, co
 {
     const enum replica_standing standing =
         role_is_electable(&partition->role, partition->host->node_id) ? STANDING_ELECTABLE : STANDING_OUTSIDE;
+    const bool ends_reversal =
+        cut->reason != DISCARD_NOTHING && partition->role.leader && partition_has_doomed_tail(partition);
 
     ASSERT(partition->state == PARTITION_ONLINE);
     return discard_decide(&(struct discard_request){
+        .ends_reversal = ends_reversal,
+        .tail = ends_reversal ? replica_backup_cover(partition).tail : TAIL_WITHOUT_BACKUP,
         .reason = cut->reason,
         .offset = cut->offset,
         .standing = partition->role.lost ? STANDING_LOST : standing,
@@ -59,13 +64,52 @@ bool replica_may_expire(const struct partition *partition)
     return partition->role.replica_count <= 1 || (partition->role.leader && !partition->set->unregistered);
 }
 
-int64_t replica_removable_end(const struct partition *partition, int64_t end)
+struct backup_cover replica_backup_cover(const struct partition *partition)
 {
     const struct replica_set_options *options = &partition->set->options;
 
-    return options->removable_end != NULL && end > partition_log_start_offset(partition->log)
-               ? options->removable_end(options->context, partition, end)
-               : INT64_MAX;
+    return options->backup_cover != NULL ? options->backup_cover(options->context, partition)
+                                         : (struct backup_cover){0};
+}
+
+/* A mirror cannot tell its source's expiry from a mistake. What a backup has already needs no other. */
+enum status replica_remove_before(struct partition *partition, int64_t offset, enum removal_cause cause,
+                                  int64_t time_ms)
+{
+    const struct backup_cover cover = replica_backup_cover(partition);
+
+    cause = cause == REMOVAL_SOURCE_TRIM && offset <= cover.end ? REMOVAL_EXPIRY : cause;
+    if (!cover.enabled || (cause == REMOVAL_EXPIRY && !partition_hides_records(partition))) {
+        return partition_delete_before(partition, offset);
+    }
+    partition_hide_before(partition, offset, cause, time_ms);
+    return STATUS_OK;
+}
+
+/* Followers delete what their leader does. The controllers see from its next report what it has given up. */
+bool replica_review_hidden(struct partition *partition)
+{
+    if (!partition->role.leader || partition->set->unregistered ||
+        (!partition->role.holds_removed && !partition_hides_records(partition) &&
+         !partition_start_is_uncommitted(partition))) {
+        return partition->role.leader && partition->role.holds_removed;
+    }
+    const struct backup_cover cover = replica_backup_cover(partition);
+    const uint64_t since_ns = partition->hidden.since_ns > 0 ? partition->hidden.since_ns : partition->elected_ns;
+    const bool gives_up =
+        cover.needs_room && env_now_ns(partition->set->env) - since_ns >= BACKUP_ROOM_WAIT_MS * NS_PER_MS;
+    const int64_t start = partition_start_offset(partition);
+
+    if (partition_hides_records(partition) && (gives_up || !cover.enabled) &&
+        partition_may_delete_before(partition, start)) {
+        if (gives_up) {
+            trace_warn("removed_without_backup", T_TEXT("topic", partition->topic->name),
+                       T_INT("partition", partition->index),
+                       T_INT("offset", partition_log_start_offset(partition->log)));
+        }
+        (void)!partition_delete_before(partition, start);
+    }
+    return cover.enabled;
 }
 
 void replica_set_report_aside(struct replica_set *set, const char *path, const char *why)

@@ -37,6 +37,7 @@ struct replica_job {
     struct replica_cut cut;
     enum discard_action action;  /* for `cut` */
     struct tail_directory aside; /* what the cut or the recovery has saved */
+    int64_t aside_offset; /* with DISCARD_SET_ASIDE: the first record to save */
     struct buffer adopted; /* a copy of cut.producers */
     enum status moved;   /* what came of cut.copy */
     enum status settled; /* of retiring the old directory after a move */
@@ -161,8 +162,9 @@ static bool replica_job_announces_cut(const struct replica_job *job)
 static enum status replica_job_cut(struct replica_job *job)
 {
     const struct replica_cut *cut = &job->cut;
-    enum status status =
-        job->action == DISCARD_SET_ASIDE ? partition_log_set_aside(job->log, cut->offset, &job->aside) : STATUS_OK;
+    enum status status = job->action == DISCARD_SET_ASIDE
+                             ? partition_log_set_aside(job->log, job->aside_offset, &job->aside)
+                             : STATUS_OK;
 
     /* A mirror's leader has nobody to tell it the purged end again after a crash. The recopy epoch must wait until
      * the old records are gone. */
@@ -413,7 +415,10 @@ static void replica_job_report_aside(struct replica_job *job)
         trace_warn("records_not_set_aside", T_TEXT("path", job->path));
     }
     if (job->aside.path != NULL && job->action == DISCARD_SET_ASIDE) {
-        replica_set_report_aside(job->set, job->aside.path, "they may be committed, and the leader does not have them");
+        replica_set_report_aside(job->set, job->aside.path,
+                                 job->cut.reason == DISCARD_DIVERGED
+                                     ? "they may be committed, and the leader does not have them"
+                                     : "a reversal has discarded them, and no backup has them");
         memory_free(job->aside.path);
     } else if (job->aside.path != NULL && job->aside.put_back) {
         replica_set_report_aside(job->set, job->aside.path, "they were put back after the log gave up their offsets");
@@ -774,6 +779,8 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     partition_log_detach(log);
     job->log = log;
     job->action = action;
+    /* A reversal may also empty the log, in order to copy a compacted one again. */
+    job->aside_offset = cut->reason == DISCARD_DIVERGED ? cut->offset : partition->role.mirror.cut_offset;
     job->source_epoch = partition->role.leader_epoch;
     job->cut = *cut;
     job->cut.producers = BYTES_NULL;

@@ -36,6 +36,15 @@ struct compaction_limits {
     struct replica_set *_Atomic waiting[REPLICA_LOOPS_MAX]; /* by loop; NULL: it does not wait for a permit */
 };
 
+/* What the backups of a partition mean for the removal of its records. All zero: it gets none. */
+struct backup_cover {
+    bool enabled;
+    bool watched;    /* its retention or compaction has changed lately, so what they remove needs a backup */
+    bool needs_room; /* the disk of one of its replicas cannot wait for that */
+    int64_t end;     /* a backup from after that change has the records below this offset */
+    enum tail_backup tail; /* for a leader with partition_has_doomed_tail */
+};
+
 struct replica_set_options {
     struct env *env;
     uint32_t index;                 /* of the loop */
@@ -79,9 +88,9 @@ struct replica_set_options {
     void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
     /* Whether follower `id` is on an impaired log directory, and the ISR does not need it. May be NULL. */
     bool (*is_dispensable)(void *context, const struct partition *partition, int32_t id);
-    /* Retention or compaction is about to remove records below `end`. Returns the offset below which it may. While that
-     * is less than `end`, the call is repeated every second. NULL: it always may. */
-    int64_t (*removable_end)(void *context, const struct partition *partition, int64_t end);
+    /* Records of the online partition are about to be removed, or wait for their backup, which this call starts. It is
+     * repeated every second while they wait. NULL: no topic is backed up. */
+    struct backup_cover (*backup_cover)(void *context, const struct partition *partition);
     /* Records of a topic with delivery headers have expired by retention.ms. True: they stay, except for those that a
      * later replica_set_expire_below releases. May be NULL. */
     bool (*holds_expiry)(void *context, const struct partition *partition);
@@ -244,8 +253,16 @@ void replica_set_add_recovered_tail(const struct partition *partition, char *pat
 void replica_set_review_recovered_tails(struct replica_set *set);
 /* Whether retention may delete records by this node's time and settings (G4 of discard_rules.h). */
 bool replica_may_expire(const struct partition *partition);
-/* Asks options.removable_end, if the online partition has records below `end`. */
-int64_t replica_removable_end(const struct partition *partition, int64_t end);
+/* Asks options.backup_cover. */
+struct backup_cover replica_backup_cover(const struct partition *partition);
+/* Leading: removes the records below `offset`, which is above partition_start_offset and at most the high watermark.
+ * Those of a backed-up topic are only hidden (G6 of discard_rules.h). Otherwise it is partition_delete_before.
+ * `time_ms` is that of a manual removal's name. */
+MUST_USE enum status replica_remove_before(struct partition *partition, int64_t offset, enum removal_cause cause,
+                                           int64_t time_ms);
+/* For maintenance of an online partition: has its hidden records backed up, or deletes those that cannot wait. Returns
+ * whether the call is to be repeated. */
+bool replica_review_hidden(struct partition *partition);
 /* Takes the partition out: waiters end, the log closes as soon as no sync is in flight. If `remove`, its directory is
  * retired and its files are removed on a worker. */
 void replica_set_close(struct replica_set *set, struct partition *partition, bool remove);

@@ -40,7 +40,6 @@ struct topic_state *replica_set_topic_acquire(struct replica_set *set, const str
         topic->config = *options->config;
         topic->log = *options->log;
         topic->policy = policy_of(options->log);
-        topic->policy_ns = env_now_ns(set->env);
         set->validating_topics += topic_config_validates_schemas(&topic->config);
         map_insert(&set->topics, hash_bytes(topic->id.data, sizeof(topic->id.data)), topic);
     }
@@ -71,13 +70,7 @@ void replica_set_configure(struct replica_set *set, struct uuid topic_id, int32_
     set->validating_topics += topic_config_validates_schemas(config);
     topic->config = *config;
     topic->log = *log;
-    const int64_t policy = policy_of(log);
-
-    if (topic->policy != policy) {
-        topic->policy = policy;
-        topic->policy_ns = env_now_ns(set->env);
-        topic->policy_changed = true;
-    }
+    topic->policy = policy_of(log);
     for (int32_t i = 0; i < partition_count; i++) {
         struct partition *partition = replica_set_find(set, topic_id, i);
 

@@ -1,23 +1,19 @@
 /* DeleteRecords (KIP-107): advances the log start offset of partitions. For each one the leader
  *
  *     waits for the high watermark to reach the offset, since it trails a write with acks=1 by a sync
- *     waits for a whole copy that has the records, for a limited time, if the topic is backed up
  *     deletes the records, which needs neither free disk space nor a controller
  *     waits until the live followers have deleted them too, as Kafka does
  *
+ * The replicas of a backed-up topic only hide the records, so its followers are not waited for (replica_remove_before).
  * Before the response the controllers commit the new offsets, so that no crash or election brings the records back.
  * A tiered partition takes the last two steps after that commit, in a second round (partition_may_delete_before). */
-#include "common/base/integers.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
-#include "common/tier/tier.h"
 #include "common/wire/error.h"
-#include "storage-node/backup/backups.h"
 #include "storage-node/replica/set/replica_set.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/admin/log_start_sender.h"
 #include "storage-node/server/shard/scatter.h"
-#include "storage-node/tier/tier.h"
 #include "wire/delete_records.h"
 
 /* The interval at which the high watermark and the followers are polled. */
@@ -37,9 +33,7 @@ struct deletion {
     bool latest;    /* the request has OFFSET_LATEST */
     bool begun;     /* `offset` and the leader epoch in `change` are set */
     bool deferred;  /* it is left to the second round */
-    bool has_copies; /* the topic is backed up, and the backup has not ended yet */
-    uint64_t excused_ns; /* of the request's age: for so long the node was not yet allowed to upload */
-    struct trim_backup backup;
+    bool removes;   /* the request has moved the log start offset */
 };
 
 static uint64_t timeout_ns_of(const struct rpc_request *request)
@@ -92,73 +86,42 @@ static int16_t deletion_await_commit(const struct shard *shard, const struct rpc
     return stuck ? ERROR_OFFSET_OUT_OF_RANGE : ERROR_REQUEST_TIMED_OUT;
 }
 
-/* Begins or polls the copy that precedes the deletion, unless it would delete nothing. */
-static enum backup_outcome deletion_poll_backup(struct shard *shard, const struct rpc_request *request,
-                                                struct deletion *deletion, const struct partition *partition)
-{
-    const struct delete_records_request *body = request->body;
-
-    if (!deletion->has_copies || deletion->offset <= partition_start_offset(partition)) {
-        return BACKUP_STORED;
-    }
-    if (deletion->backup.since_ns == 0) {
-        deletion->backup = (struct trim_backup){.end = partition->high_watermark, .manual = body->manual};
-    }
-    deletion->backup.offset = deletion->offset;
-    deletion->backup.end = int64_max(deletion->backup.end, deletion->offset);
-    const enum backup_outcome outcome = backups_before_trim(shard->backups, partition, &deletion->backup);
-
-    deletion->has_copies = outcome == BACKUP_PENDING;
-    deletion->answer->copied_ms = deletion->backup.copied_ms;
-    deletion->answer->kept_ms = deletion->backup.kept_ms;
-    if (outcome == BACKUP_FAILED) {
-        deletion->answer->backup_gap = STRING("the backup has failed; see millrace doctor");
-    }
-    return outcome;
-}
-
-/* Returns whether the deletion must not go on yet; without item->retry_ns, the request has timed out. A store that is
- * down, or slow, never prevents the deletion. */
-static bool deletion_await_backup(struct shard *shard, const struct rpc_request *request, struct scatter_item *item,
-                                  const struct partition *partition)
-{
-    const struct delete_records_request *body = request->body;
-    struct deletion *deletion = item->answer;
-    const int64_t limit_ms = int64_min(int64_max(body->timeout_ms / 2, 0), body->manual ? INT32_MAX : BACKUP_WAIT_MS);
-
-    if (deletion_poll_backup(shard, request, deletion, partition) != BACKUP_PENDING) {
-        return false;
-    }
-    if (tier_awaits_confirmation(shard)) {
-        deletion->excused_ns = env_now_ns(shard->env) - request->received_ns;
-        (void)deletion_wait(shard, request, item, timeout_ns_of(request));
-        return true;
-    }
-    if (!deletion_wait(shard, request, item, deletion->excused_ns + ((uint64_t)limit_ms * NS_PER_MS))) {
-        deletion->has_copies = false;
-        deletion->answer->backup_gap = STRING("the backup did not finish in time");
-    }
-    return deletion->has_copies;
-}
-
 /* Does nothing while a committed offset has yet to arrive with the metadata. */
-static int16_t deletion_apply(struct partition *partition, int64_t offset)
+static int16_t deletion_apply(const struct rpc_request *request, struct deletion *deletion, struct partition *partition)
 {
-    if (offset <= partition_start_offset(partition) || !partition_may_delete_before(partition, offset)) {
+    const struct delete_records_request *body = request->body;
+    const enum removal_cause manual = deletion->latest ? REMOVAL_EMPTY : REMOVAL_TRIM;
+
+    if (deletion->offset <= partition_start_offset(partition) ||
+        !partition_may_delete_before(partition, deletion->offset)) {
         return ERROR_NONE;
     }
-    return shard_error_of(partition_delete_before(partition, offset));
+    deletion->removes = true;
+    return shard_error_of(replica_remove_before(partition, deletion->offset,
+                                                body->removal_ms > 0 ? manual : REMOVAL_DELETE_RECORDS,
+                                                body->removal_ms));
 }
 
 /* Adds the new log start offset to the changes that the controllers have to commit, unless they have it. */
 static void deletion_propose(const struct shard *shard, struct scatter *scatter, struct deletion *deletion,
                              const struct partition *partition)
 {
+    const struct partition_hidden *hidden = &partition->hidden;
     struct log_start_change *change = &deletion->change;
+    char name[REMOVAL_NAME_MAX];
     struct log_start committed;
 
     change->partition = (struct topic_partition){partition->topic->id, partition->index};
     change->start.offset = deletion->deferred ? deletion->offset : partition_start_offset(partition);
+    if (partition_start_is_uncommitted(partition)) {
+        change->removed_from = hidden->start;
+        change->cause = hidden->cause;
+        change->time_ms = hidden->time_ms;
+    }
+    if (deletion->removes && removal_is_manual(change->cause)) {
+        deletion->answer->removal =
+            arena_copy_string(&scatter->request->arena, string_of(removal_name(change->cause, change->time_ms, name)));
+    }
     committed = image_log_start(shard->image, change->partition);
     if (deletion->deferred ||
         change->start.offset > (committed.leader_epoch == change->start.leader_epoch ? committed.offset : 0)) {
@@ -186,9 +149,6 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
     if (error != ERROR_NONE || item->retry_ns > 0) {
         return error;
     }
-    if (deletion_await_backup(shard, scatter->request, item, partition)) {
-        return item->retry_ns > 0 ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
-    }
     if (partition_is_tiered(partition) && deletion->offset > partition_start_offset(partition)) {
         deletion->answer->backup_gap = STRING("a tiered topic has no earlier backups");
     }
@@ -198,15 +158,18 @@ static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, s
         deletion_propose(shard, scatter, deletion, partition);
         return ERROR_NONE;
     }
-    error = deletion_apply(partition, deletion->offset);
+    error = deletion_apply(scatter->request, deletion, partition);
     if (error != ERROR_NONE) {
         return error;
     }
-    if (partition_low_watermark(partition, shard->image) < deletion->offset) {
+    const int64_t low_watermark = partition_hides_records(partition) ? partition_start_offset(partition)
+                                                                     : partition_low_watermark(partition, shard->image);
+
+    if (low_watermark < deletion->offset) {
         return deletion_wait(shard, scatter->request, item, timeout_ns_of(scatter->request)) ? ERROR_NONE
                                                                                              : ERROR_REQUEST_TIMED_OUT;
     }
-    deletion->answer->low_watermark = partition_low_watermark(partition, shard->image);
+    deletion->answer->low_watermark = low_watermark;
     if (!deletion->deferred) {
         deletion_propose(shard, scatter, deletion, partition);
     }
@@ -247,34 +210,11 @@ static void delete_records_commit(struct scatter *scatter)
     log_starts_send(request, scatter->context, request->received_ns + timeout_ns_of(request), delete_records_committed);
 }
 
-/* The first round waits for one partition after the other, so the copies of all are started beforehand. It repeats the
- * checks, and reports their errors. */
-static void delete_records_start_backup(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
-{
-    struct deletion *deletion = item->answer;
-    struct partition *partition;
-
-    if (shard_complete_partition(shard, item->topic_id, deletion->wanted->partition_index, &partition) != ERROR_NONE) {
-        return;
-    }
-    if (deletion_begin(deletion, partition, deletion->wanted->offset) != ERROR_NONE) {
-        deletion->begun = false;
-    } else if (deletion->offset <= partition->high_watermark) {
-        (void)deletion_poll_backup(shard, scatter->request, deletion, partition);
-    }
-}
-
-static void delete_records_backups_started(struct scatter *scatter)
-{
-    shard_scatter(scatter->request, scatter->context);
-}
-
 static void delete_records_plan(struct rpc_request *request, const struct image *image)
 {
     const struct delete_records_request *body = request->body;
     struct delete_records_response *response = request->response;
     struct scatter *scatter = scatter_create_serial(request, delete_records_visit);
-    struct scatter *backups = NULL;
 
     scatter->finish = delete_records_commit;
     request->untried = true;
@@ -284,7 +224,6 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
         const struct delete_records_request_topics *topic = &body->topics[i];
         const bool internal =
             topic_name_internal(topic->name) && rpc_is_allowed(request, ACL_DELETE, ACL_TOPIC, topic->name);
-        const bool has_copies = tier_backup_is_enabled(image, topic->name);
         struct delete_records_response_topics *answer = &response->topics[i];
 
         delete_records_response_topics_init(answer);
@@ -295,25 +234,16 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
             const struct delete_records_request_topics_partitions *wanted = &topic->partitions[j];
             struct deletion *deletion = arena_need(&request->arena, 1, sizeof(*deletion));
 
-            *deletion = (struct deletion){.wanted = wanted, .answer = &answer->partitions[j], .has_copies = has_copies};
+            *deletion = (struct deletion){.wanted = wanted, .answer = &answer->partitions[j]};
             delete_records_response_topics_partitions_init(deletion->answer);
             deletion->answer->partition_index = wanted->partition_index;
             deletion->answer->low_watermark = -1;
             deletion->answer->error_code = internal ? ERROR_INVALID_TOPIC_EXCEPTION
                                                     : scatter_add_leader(scatter, ACL_DELETE, image, topic->name,
                                                                          wanted->partition_index, wanted, deletion);
-            if (has_copies && deletion->answer->error_code == ERROR_NONE) {
-                backups = backups != NULL ? backups : scatter_create_serial(request, delete_records_start_backup);
-                scatter_add_replica(backups, topic_image_id(image_topic_by_name(image, topic->name)),
-                                    wanted->partition_index, wanted, deletion);
-            }
         }
     }
-    if (backups != NULL) {
-        backups->context = scatter;
-        backups->finish = delete_records_backups_started;
-    }
-    shard_scatter(request, backups != NULL ? backups : scatter);
+    shard_scatter(request, scatter);
 }
 
 void handle_delete_records(struct rpc_request *request)

@@ -139,22 +139,12 @@ static void tiering_plan(struct rpc_request *request, const struct image *image)
 
 /* --- whole copies --- */
 
-static bool copies_are_failing(const struct shard *shard)
-{
-    const struct service *service = shard->service;
-    bool failing = tier_store_problem(shard) != NULL || tier_ownership_of(shard->image).role == TIER_GUEST;
-
-    for (size_t i = 0; i < service->shard_count; i++) {
-        failing |= backups_are_failing(service->shards[i].backups);
-    }
-    return failing;
-}
-
 static void report_copies(struct rpc_request *request, const struct image *image)
 {
     struct tier_report *report = tier_report_in(request);
     const struct config *config = shard_of_request(request)->service->config;
     const bool *named = tiering_named_topics(request, image);
+    const int64_t now_ms = env_wall_ms(shard_of_request(request)->env);
 
     report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
     for (size_t i = 0; i < image_topic_count(image); i++) {
@@ -165,8 +155,8 @@ static void report_copies(struct rpc_request *request, const struct image *image
             const struct topic_config_sources sources = {
                 .image = image, .config = config, .broker_id = -1, .topic = topic_image_name(topic)};
 
-            report->backups[report->backups_count++] =
-                tier_backup_status_of(image, topic, topic_config_backup_retention_ms(&sources), &request->arena);
+            report->backups[report->backups_count++] = tier_backup_status_of(
+                image, topic, topic_config_backup_retention_ms(&sources), now_ms, &request->arena);
         }
     }
     rpc_request_complete(request);
@@ -228,9 +218,9 @@ static void report_undeleted(struct rpc_request *request, const struct image *im
                 topic_image_partition(topic, partition.index, &row) && partition_is_restoring(image, topic, &row);
             if (tier_undelete_offset(image, partition) < 0) {
                 report->copies_pending++;
-            } else if (!tier_undeleted_has_copy(image, partition)) {
+            } else if (tier_lacks_copy(image, partition)) {
                 report->without_copy[report->without_copy_count++] = partition.index;
-            } else {
+            } else if (tier_undeleted_has_copy(image, partition)) {
                 note_chosen_copy(report, partition.index, &copy);
             }
         }
@@ -357,7 +347,6 @@ void describe_tiering(struct rpc_request *request)
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
     } else if (query->copies) {
-        report->copies_failing = copies_are_failing(shard);
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, (image_partition_count(shard->image) * COPY_LIST_MAX) + request->named,
                          report_copies);

@@ -10,6 +10,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/server/error_response.h"
+#include "common/tier/backup_state.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/server/admin/admin_handlers.h"
@@ -110,7 +111,7 @@ static void forward_retry_or_fail(struct service *service, struct rpc_request *r
     struct forward_wait *wait = request->handler_state;
     struct env *env = service->shards[0].env;
     const uint64_t heard_ns = controller_link_heard_ns(service->link);
-    /* A deletion that waits for its backup is no sign of a failover, and has until FORWARD_TIMEOUT_MS. */
+    /* A deletion that waits for its backup is no sign of a failover, and has until BACKUP_WAIT_MS. */
     const uint64_t since_ns =
         heard_ns < request->received_ns || request->pins.offset > 0 ? heard_ns : request->received_ns;
 
@@ -167,6 +168,11 @@ static void forward_pass(struct service *service, struct rpc_request *request)
         forward_failed(request, STATUS_CLOSED); /* a stop does not wait for all that wait */
         return;
     }
+    if (request->pins.offset > 0 && waited_ns > BACKUP_WAIT_MS * NS_PER_MS) {
+        rpc_answer_failure(request, ERROR_KAFKA_STORAGE_ERROR, BACKUP_WAIT_TEXT);
+        rpc_request_complete(request);
+        return;
+    }
     if (waited_ns > FORWARD_TIMEOUT_MS * NS_PER_MS) {
         forward_failed(request, STATUS_TIMEOUT);
         return;
@@ -188,7 +194,6 @@ static void forward_pass(struct service *service, struct rpc_request *request)
         request->pins.ids = wait->topic_ids;
     }
     request->pins.tracked = wait->topic_ids.size > 0;
-    request->pins.waited_ms = (int32_t)(waited_ns / NS_PER_MS);
     service->forwards.count++;
     rpc_forward(request, client, FORWARD_TIMEOUT_MS, forward_lost, forward_answered, forward_accepts);
 }

@@ -86,7 +86,10 @@ static void sender_call(struct log_start_sender *sender, struct rpc_client *clie
             (struct alter_partition_request_log_starts){.topic_id = change->partition.topic_id,
                                                         .partition_index = change->partition.index,
                                                         .leader_epoch = change->start.leader_epoch,
-                                                        .offset = change->start.offset};
+                                                        .offset = change->start.offset,
+                                                        .removed_from = change->removed_from,
+                                                        .cause = (int8_t)change->cause,
+                                                        .time_ms = change->time_ms};
     }
     sender->sent_count = request.log_starts_count;
     rpc_call_init(&sender->call, sender_on_response, sender);

@@ -5,12 +5,16 @@
 
 #include "common/metadata/log_starts.h"
 #include "common/rpc/server/server.h"
+#include "common/tier/removals.h"
 
 struct log_start_change {
     struct log_start_change *next; /* NULL: the last one */
     struct topic_partition partition;
     struct log_start start; /* with the epoch in which this node leads */
-    int16_t error;          /* the result, for the client; 0: committed */
+    int64_t removed_from;   /* this and the next two are those of a struct removal */
+    enum removal_cause cause;
+    int64_t time_ms;
+    int16_t error; /* the result, for the client; 0: committed */
 };
 
 /* Sends `changes`, a list in the request's arena, from the first shard. It tries at least once, and repeats until the

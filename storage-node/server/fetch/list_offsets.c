@@ -466,8 +466,9 @@ static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct 
         return true;
     case TIME_EARLIEST:
     case TIME_EARLIEST_LOCAL:
-        answer->offset = item->time == TIME_EARLIEST ? partition_start_offset(partition)
-                                                     : partition_log_start_offset(partition->log);
+        answer->offset = item->time == TIME_EARLIEST || partition_hides_records(partition)
+                             ? partition_start_offset(partition)
+                             : partition_log_start_offset(partition->log);
         answer->leader_epoch = partition_epoch_of(partition, answer->offset);
         return true;
     case TIME_LATEST_TIERED:

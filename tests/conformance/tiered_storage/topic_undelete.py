@@ -96,7 +96,7 @@ class Undelete(LoadedCluster):
         notes = self.attempt('topic', 'delete', 'disabled', 'lagging', '--yes').stderr
         warnings = [note for note in notes.splitlines() if 'warning' in note]
         expect(f'the warnings in {notes!r}', [True, True], ['of disabled' in note for note in warnings])
-        expect_in('the reason', 'remote.log.copy.disable', warnings[1])
+        expect_in('the reason', 'uploads were disabled', warnings[1])
         self.run('topic', 'undelete', 'lagging')
         await_equal('the records of the other', ['one'], lambda: self.records('lagging'))
         expect_in('the warning', 'no earlier backups', self.attempt('topic', 'empty', 'lagging', '--yes').stderr)
@@ -192,18 +192,34 @@ class Undelete(LoadedCluster):
         self.run('quota', 'rm', 'user:*')
         self.run('topic', 'delete', 'bills-new', 'bills-old', 'first', '--purge', '--yes')
 
-    def a_deletion_warns_first_if_backups_are_failing(self):
+    def trims_are_undone_without_doubling_a_record(self):
+        self.run('topic', 'create', 'lines', '-p', '2')
+        self.run('produce', 'lines', '-p', '0', '--compression', 'zstd', input=''.join(f'{n:02}\n' for n in range(50)))
+        undos = [self.attempt('topic', 'trim', 'lines', '-p', '0', '--before', before, '--yes').stderr
+                 .split('topic restore')[1].split() for before in ('10', '25')]
+        expect('the readable records', [f'{n:02}' for n in range(25, 50)], self.records('lines'))
+        for undo in undos:
+            self.run('topic', 'restore', *undo)
+            self.run('produce', 'lines', '--json', input=self.run('consume', 'lines-old', '--json', '--exit'))
+            self.run('topic', 'delete', 'lines-old', '--purge', '--yes')
+        expect('the records', [f'{n:02}' for n in range(50)], self.records('lines'))
+        expect_in('an unknown name', 'no removal of that name',
+                  self.refusal('topic', 'restore', 'lines', '--removal', 'trim-1', '--as', 'x'))
+        self.run('topic', 'delete', 'lines', '--purge', '--yes')
+
+    def failing_backups_fail_a_deletion_and_lose_no_emptied_record(self):
         data = self.copy_folder('bills') / 'data'
         shutil.rmtree(data)
         data.touch()
         self.run('produce', 'bills', input='one\n')
-        expect_in('the trim', 'not backed up',
-                  self.attempt('topic', 'empty', 'bills', '--yes', '--timeout', '2s').stderr)
-        notes = self.attempt('topic', 'delete', 'bills', '--yes', '--timeout', '2s').stderr
-        expect_in('the warning', 'because backups are failing', notes)
+        undo = self.attempt('topic', 'empty', 'bills', '--yes').stderr.split('topic restore')[1].split()
+        expect('the records after the emptying', [], self.records('bills'))
+        expect_in('the restore', 'safe on the nodes', self.refusal('topic', 'restore', *undo, '--timeout', '2s'))
+        expect_in('the deletion', 'last backup', self.refusal('topic', 'delete', 'bills', '--yes', '--timeout', '3s'))
         data.unlink()
-        expect_in('the undelete', 'was not complete', self.attempt('topic', 'undelete', 'bills', '--dry-run').stderr)
-        self.run('topic', 'delete', 'bills', '--purge', '--yes')
+        self.run('topic', 'restore', *undo)
+        expect('the restored records', ['one'] * 4, self.records('bills-old'))
+        self.run('topic', 'delete', 'bills', 'bills-old', '--purge', '--yes')
 
     def a_deleted_topic_expires(self):
         self.create(1)
@@ -367,7 +383,8 @@ def run(suite):
                      cluster.an_undelete_brings_back_the_last_hour, cluster.an_emptied_topic_is_restored_beside_itself,
                      cluster.a_restore_that_passes_over_a_damaged_copy_says_so,
                      cluster.a_restore_counts_against_the_mutation_quota,
-                     cluster.a_deletion_warns_first_if_backups_are_failing,
+                     cluster.trims_are_undone_without_doubling_a_record,
+                     cluster.failing_backups_fail_a_deletion_and_lose_no_emptied_record,
                      cluster.a_repair_lists_the_missing_records_and_gives_them_up,
                      cluster.a_repair_that_fails_leaves_no_consent_behind,
                      cluster.the_doctor_finds_a_node_that_uses_a_copy_of_the_store,

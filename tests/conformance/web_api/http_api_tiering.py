@@ -126,10 +126,11 @@ def an_undelete_names_empty_partitions(world):
     topic_id = described(world, 'copied')['topic_id']
     wait_until('the copies', HANG_SECONDS, lambda: manifests(0) and manifests(1))
     world.run('produce', 'copied', input='one\n')
-    before_ms = world.api.must('DELETE', '/topics/copied/messages')['restore_before_ms']
-    await_equal('the last backup', True, lambda: any(
-        copy['before_ms'] >= before_ms for copy in world.api.get('/topics/copied')['backup']['copies']))
-    world.api.must('POST', '/topics/copied/restore', {'name': 'copied-old', 'before_ms': before_ms})
+    removal = world.api.must('DELETE', '/topics/copied/messages')['removal']
+    world.api.must('POST', '/topics/copied/restore', {'name': 'copied-old', 'removal': removal})
+    backup = world.api.get('/topics/copied')['backup']
+    expect('the removals', [(removal, 1)], [(one['name'], one['offsets']) for one in backup['removals']])
+    before_ms = backup['copies'][0]['before_ms']
     await_equal('the restored records', 'one\n', lambda: world.run('consume', 'copied-old', '--from=beginning', '-e'))
     world.api.refuses(409, 'TOPIC_ALREADY_EXISTS', 'POST', '/topics/copied/restore',
                       {'name': 'copied-old', 'before_ms': before_ms})

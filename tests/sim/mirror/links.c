@@ -10,6 +10,7 @@
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/clients/keyed.h"
 #include "tests/sim/mirror/history.h"
+#include "tests/sim/mirror/tails.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/transactions/transfers.h"
 
@@ -23,6 +24,7 @@
 #define COMPARISON_MOST_NS (20 * NS_PER_SECOND)
 #define POLL_LEAST_MS 200
 #define POLL_MOST_MS 600
+#define TAIL_CHECKS 4
 
 WORKLOAD_SITUATIONS("mirror", "mirror: stopped as diverged", "mirror: stopped as recreated",
                     "mirror: stopped as compacted", "mirror: deleted and added again",
@@ -553,7 +555,7 @@ static bool topic_is_another(const struct pair *pair, const char *name)
             there.partition_count < topic_image_partition_count(here));
 }
 
-static void links_reverse_topic(struct links *links, const struct mirror_task_result *plan,
+static void links_reverse_topic(struct links *links, struct tails *tails, const struct mirror_task_result *plan,
                                 const struct mirror_task_result_topics *topic)
 {
     struct pair *pair = links->pair;
@@ -565,6 +567,7 @@ static void links_reverse_topic(struct links *links, const struct mirror_task_re
         }
         sim_reached(pair->world, "mirror: reversal discards records");
         change.force = true;
+        tails_note(tails, pair, topic);
     }
     (void)links_send(links, pair_mirror(pair), &change, 1);
 }
@@ -573,6 +576,7 @@ static void links_reverse_topic(struct links *links, const struct mirror_task_re
 static bool links_reverse_once(struct links *links, struct string only)
 {
     struct mirror_task_result plan;
+    struct tails tails = {0};
 
     if (!links_task(links, task_of(MIRROR_TASK_PLAN_REVERSE), &plan)) {
         return false;
@@ -586,8 +590,11 @@ static bool links_reverse_once(struct links *links, struct string only)
         } else if (only.data != NULL
                        ? string_equal(only, topic->name)
                        : image != NULL && !mirror_is_read_only((int8_t)mirror_topic_state(image, topic->name))) {
-            links_reverse_topic(links, &plan, topic);
+            links_reverse_topic(links, &tails, &plan, topic);
         }
+    }
+    for (int i = 0; i < TAIL_CHECKS && tails.count > 0 && pair_idle(links->pair, POLL_LEAST_MS, POLL_MOST_MS); i++) {
+        tails_check(&tails, links->pair);
     }
     return sim_failure(links->pair->world) == NULL;
 }

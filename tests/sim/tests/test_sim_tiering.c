@@ -626,6 +626,7 @@ static void undelete_without_marker(bool commit)
     struct incremental_alter_configs_request undeletion;
 
     upload_without_marker(begin_transaction(&site.rig), commit);
+    configure(CONFIG_TOPIC, "remote.log.copy.disable", "true"); /* so that the deletion needs no store */
     ask(&site.rig, to_any_node(), API_DELETE_TOPICS, 6, &deletion, delete_topics_error);
     set_store_down(false);
     tier_change_request(&undeletion, &change);

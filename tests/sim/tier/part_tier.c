@@ -32,6 +32,9 @@ static bool tier_configure(struct scene *scene, void *state)
     if (prng_below(sim_prng(scene->world), 4) == 0) {
         scene_set(&scene->node_settings, "log.remote.backup.enable=true");
     }
+    /* Only nodes that watch their disks give up removed records. They also keep leaders off a disk that was full, which
+     * the administrator does not expect. */
+    scene->shape.watch_loop |= part->bucket.backup_interval_ms % 2 == 0 && scene_state(scene, "admin") == NULL;
     scene->ledger.tiered = true;
     scene->ledger.churn_trims = true;
     return true;

@@ -19,26 +19,22 @@
 #include "wire/produce.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #define TOPIC LEDGER_FOREIGN_PREFIX "undo"
-#define TRIMMED_TOPIC TOPIC "-trimmed"
 #define LISTED_TOPIC TOPIC "-listed"
 #define FOR_LONG "2000000000"
 #define REQUEST_TIMEOUT_MS 16000
 #define RETRY_NS (200 * NS_PER_MS)
 #define VALUE_SIZE 200
+/* Less than the shortest POLICY_WATCH_MS of the simulator, after which expiry is ordinary again. */
+#define WATCHED_NS (4 * NS_PER_SECOND)
+#define VOLUME_BYTES UINT64_C(100000000000)
 
-WORKLOAD_SITUATIONS("tier", "undo: deletion backed up", "undo: deletion not backed up",
-                    "undo: deletion by a controller", "undo: trim not backed up", "undo: trimmed records restored",
-                    "undo: listed copy restored", "undo: copy from before an undelete restored");
-
-/* A trim of one partition, and the time from before which a restore undoes it; 0: none does. */
-struct trim {
-    int32_t partition;
-    int64_t start;
-    int64_t end;
-    int64_t before_ms;
-};
+WORKLOAD_SITUATIONS("tier", "undo: deletion backed up", "undo: deletion refused", "undo: deletion by a controller",
+                    "undo: records given up", "undo: removal restored", "undo: changed retention restored",
+                    "undo: restarts without the store", "undo: listed copy restored",
+                    "undo: copy from before an undelete restored");
 
 static struct scene *scene_of(const struct undo *undo)
 {
@@ -131,6 +127,10 @@ static const void *insist(struct attempt attempt, int16_t harmless)
         if (undo->call.response != NULL && (error == ERROR_NONE || error == harmless)) {
             return undo->call.response;
         }
+        if (attempt.call.key == API_DELETE_TOPICS && error == ERROR_KAFKA_STORAGE_ERROR) {
+            sim_reached(scene->world, "undo: deletion refused");
+            bucket_rest(undo->bucket);
+        }
         if (sim_now_ns(scene->world) >= end_ns) {
             sim_fail(scene->world, "U1: %s goes on failing: %s", api_find(attempt.call.key)->name,
                      kafka_error_name(error));
@@ -163,6 +163,7 @@ UNDO_ERROR_OF(create_topics, topics->error_code)
 UNDO_ERROR_OF(produce, responses->partition_responses->error_code)
 UNDO_ERROR_OF(delete_records, topics->partitions->error_code)
 UNDO_ERROR_OF(delete_topics, responses->error_code)
+UNDO_ERROR_OF(incremental_alter_configs, responses->error_code)
 
 static bool undo_create(struct undo *undo)
 {
@@ -260,34 +261,112 @@ static void undo_write(struct undo *undo)
     }
 }
 
-static struct trim undo_trim(struct undo *undo, int32_t index)
+/* Copies the removal's name to `name` if the response has one. */
+static void undo_trim(struct undo *undo, int32_t index, char name[REMOVAL_NAME_MAX])
 {
     struct undo_partition *partition = &undo->partitions[index];
-    struct trim trim = {.partition = index, .start = partition->start, .end = partition->end};
     struct delete_records_request_topics_partitions row = {
-        .partition_index = index, .offset = int64_min(draw(undo, trim.start + 1, trim.end + 4), trim.end)};
+        .partition_index = index,
+        .offset = int64_min(draw(undo, int64_min(partition->start, partition->end) + 1, partition->end + 4),
+                            partition->end)};
     struct delete_records_request_topics topic = {.name = STRING(TOPIC), .partitions = &row, .partitions_count = 1};
     const struct delete_records_request request = {
-        .topics = &topic, .topics_count = 1, .timeout_ms = REQUEST_TIMEOUT_MS, .manual = draw(undo, 0, 1) == 0};
+        .topics = &topic,
+        .topics_count = 1,
+        .timeout_ms = REQUEST_TIMEOUT_MS,
+        .removal_ms = draw(undo, 0, 1) * (1 + (int64_t)(sim_now_ns(scene_of(undo)->world) / NS_PER_MS))};
 
-    partition->start = row.offset;
+    partition->start = int64_max(partition->start, row.offset);
     maybe_restart_server(undo);
     const struct delete_records_response *response =
         insist(attempt_of(undo, index, API_DELETE_RECORDS, &request, undo_delete_records_error), ERROR_NONE);
 
-    if (response != NULL && response->topics->partitions->copied_ms > 0) {
-        trim.before_ms = response->topics->partitions->copied_ms + 1;
-    } else if (response != NULL && undo->faults) {
-        sim_reached(scene_of(undo)->world, "undo: trim not backed up");
-    } else if (response != NULL) {
-        sim_fail(scene_of(undo)->world, "U2: records are deleted without a backup: %.*s",
-                 STRING_ARGS(response->topics->partitions->backup_gap));
+    if (response != NULL && response->topics->partitions->removal.size > 0) {
+        (void)snprintf(name, REMOVAL_NAME_MAX, "%.*s", STRING_ARGS(response->topics->partitions->removal));
     }
-    return trim;
 }
 
-/* Returns whether the topic was backed up first. */
-static bool undo_delete(struct undo *undo, struct uuid id, bool purge)
+static void undo_set_retention(struct undo *undo, const char *value)
+{
+    struct incremental_alter_configs_request_resources_configs config = {.name = STRING("retention.ms"),
+                                                                         .value = string_of(value)};
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = CONFIG_TOPIC, .resource_name = STRING(TOPIC), .configs = &config, .configs_count = 1};
+    const struct incremental_alter_configs_request request = {.resources = &resource, .resources_count = 1};
+
+    (void)insist(attempt_of(undo, -1, API_INCREMENTAL_ALTER_CONFIGS, &request, undo_incremental_alter_configs_error),
+                 ERROR_NONE);
+}
+
+/* The records that are written while the change is certainly watched need a backup, if they expire in that time too. */
+static void undo_mistype_retention(struct undo *undo)
+{
+    const struct scene *scene = scene_of(undo);
+    const struct uuid id = id_of(undo, TOPIC);
+    const uint64_t watched_ns = sim_now_ns(scene->world) + WATCHED_NS;
+    struct partition_image row;
+
+    undo_set_retention(undo, "1");
+    maybe_restart_server(undo);
+    for (int64_t steps = draw(undo, 10, 60); steps > 0; steps--) {
+        for (int32_t i = 0; i < UNDO_PARTITIONS && sim_now_ns(scene->world) < watched_ns; i++) {
+            const struct partition *leader =
+                peek_row(scene->cluster, id, i, &row) ? peek_replica(scene->cluster, row.leader, id, i) : NULL;
+
+            /* An election brings back the records of a removal that is not committed. */
+            if (leader != NULL && !partition_start_is_uncommitted(leader)) {
+                undo->partitions[i].ordinary_start = partition_start_offset(leader);
+            }
+        }
+        sim_run_for(scene->world, 100 * NS_PER_MS);
+        if (steps % 10 == 0) {
+            undo_produce(undo, (int32_t)draw(undo, 0, UNDO_PARTITIONS - 1));
+        }
+    }
+    undo_set_retention(undo, "-1");
+    (void)scene_wait(scene_of(undo), cluster_ready, scene->cluster, "the cluster is ready");
+    sim_run_for(scene->world, NS_PER_SECOND);
+    for (int32_t i = 0; i < UNDO_PARTITIONS; i++) {
+        undo->partitions[i].start = undo->partitions[i].end;
+        undo->partitions[i].ordinary_end = sim_now_ns(scene->world) < watched_ns ? 0 : undo->partitions[i].end;
+    }
+}
+
+static void undo_fill_disks(struct undo *undo, uint64_t percent)
+{
+    const struct scene *scene = scene_of(undo);
+
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
+        sim_disk_volume(cluster_node(scene->cluster, i), "/data", VOLUME_BYTES, VOLUME_BYTES / 100 * percent);
+    }
+}
+
+/* A trim while the store is down. It returns only after all nodes have restarted, or have lacked room for long. */
+static void undo_outage(struct undo *undo, char name[REMOVAL_NAME_MAX])
+{
+    struct scene *scene = scene_of(undo);
+
+    bucket_rest(undo->bucket);
+    sim_store_faults_set(undo->bucket->store, &(struct sim_store_faults){.down = true});
+    undo_trim(undo, 0, name);
+    if (scene->shape.watch_loop) {
+        undo->crowded = true;
+        undo_fill_disks(undo, 96);
+        sim_run_for(scene->world, 20 * NS_PER_SECOND);
+        undo_fill_disks(undo, 0);
+        sim_run_for(scene->world, 6 * NS_PER_SECOND); /* until the nodes have measured that */
+    } else {
+        for (unsigned i = 0; i < scene->shape.nodes && sim_failure(scene->world) == NULL; i++) {
+            sim_process_crash(cluster_node(scene->cluster, i), SIM_KILL);
+            sim_process_start(cluster_node(scene->cluster, i));
+            (void)scene_wait(scene, cluster_ready, scene->cluster, "the cluster is ready");
+        }
+        sim_reached(scene->world, "undo: restarts without the store");
+    }
+    bucket_rest(undo->bucket);
+}
+
+static void undo_delete(struct undo *undo, struct uuid id, bool purge)
 {
     const struct scene *scene = scene_of(undo);
     struct delete_topics_request_topics topic = {.topic_id = id};
@@ -300,13 +379,7 @@ static bool undo_delete(struct undo *undo, struct uuid id, bool purge)
         sim_reached(scene->world, "undo: deletion by a controller");
     }
     maybe_restart_server(undo);
-    const struct delete_topics_response *response = insist(attempt, ERROR_UNKNOWN_TOPIC_ID);
-
-    if (response != NULL && !response->responses->backed_up && !purge && !undo->faults) {
-        sim_fail(scene->world, "U2: the topic is deleted without a backup: %.*s",
-                 STRING_ARGS(response->responses->backup_gap));
-    }
-    return response != NULL && response->responses->backed_up;
+    (void)insist(attempt, ERROR_UNKNOWN_TOPIC_ID);
 }
 
 /* --- what has come back --- */
@@ -394,48 +467,139 @@ static bool comeback_run(struct comeback *comeback, struct tier_change change)
     return sim_failure(scene->world) == NULL;
 }
 
-static void comeback_expect(const struct comeback *comeback, const char *rule, int32_t index, int64_t start,
-                            int64_t end)
-{
-    const struct partition *leader = leader_of(comeback, index);
-
-    if (partition_start_offset(leader) > start || leader->high_watermark < end) {
-        sim_fail(scene_of(comeback->undo)->world,
-                 "%s: %s-%d had the offsets %" PRId64 " to %" PRId64 ", and returns with %" PRId64 " to %" PRId64, rule,
-                 comeback->name, index, start, end, partition_start_offset(leader), leader->high_watermark);
-    }
-}
-
 /* --- the mistakes --- */
 
 /* Replaces *id by that of the undeleted topic. */
 static bool undo_deletion(struct undo *undo, struct uuid *id)
 {
     struct comeback comeback = {.undo = undo, .name = TOPIC};
-    const bool backed_up = undo_delete(undo, *id, false);
 
+    undo_delete(undo, *id, false);
     if (!comeback_run(&comeback, tier_change_of(TIER_UNDELETE, *id))) {
         return false;
     }
-    for (int32_t i = 0; backed_up && i < UNDO_PARTITIONS; i++) {
-        comeback_expect(&comeback, "U3", i, undo->partitions[i].start, undo->partitions[i].end);
+    for (int32_t i = 0; i < UNDO_PARTITIONS; i++) {
+        const struct partition *leader = leader_of(&comeback, i);
+
+        if (partition_start_offset(leader) > undo->partitions[i].start ||
+            leader->high_watermark < undo->partitions[i].end) {
+            sim_fail(scene_of(undo)->world, "U3: %s-%d returns with the offsets %" PRId64 " to %" PRId64, TOPIC, i,
+                     partition_start_offset(leader), leader->high_watermark);
+        }
     }
-    sim_reached(scene_of(undo)->world, backed_up ? "undo: deletion backed up" : "undo: deletion not backed up");
+    sim_reached(scene_of(undo)->world, "undo: deletion backed up");
     *id = comeback.id;
     return true;
 }
 
-static bool undo_trimming(struct undo *undo, struct uuid id, struct trim trim)
+static bool undo_holds_nothing(void *context)
 {
-    struct comeback comeback = {.undo = undo, .name = TRIMMED_TOPIC};
-    struct tier_change change = tier_change_of(TIER_RESTORE, id);
+    struct comeback *topic = context;
+    bool settled = comeback_is_led(topic);
 
-    change.before_ms = trim.before_ms;
-    if (trim.before_ms > 0 && comeback_run(&comeback, change)) {
-        comeback_expect(&comeback, "U4", trim.partition, trim.start, trim.end);
-        sim_reached(scene_of(undo)->world, "undo: trimmed records restored");
+    for (int32_t i = 0; settled && i < UNDO_PARTITIONS; i++) {
+        const struct image *image = peek_image(scene_of(topic->undo)->cluster);
+        struct removal listed;
+
+        settled = !partition_hides_records(leader_of(topic, i)) && !leader_of(topic, i)->role.holds_removed;
+        /* The store has lost nothing for good. */
+        for (size_t j = 0; tier_removal_at(image, (struct topic_partition){topic->id, i}, REMOVALS_LISTED, j, &listed);
+             j++) {
+            settled = settled && !listed.gone;
+        }
     }
-    return sim_failure(scene_of(undo)->world) == NULL;
+    return settled;
+}
+
+static void undo_restore_removal(struct undo *undo, struct uuid id, const struct named_removal *named)
+{
+    char name[2 * REMOVAL_NAME_MAX];
+    struct comeback comeback = {.undo = undo, .name = name};
+    struct tier_change change = tier_change_of(TIER_RESTORE, id);
+    int64_t records = 0;
+
+    (void)snprintf(name, sizeof(name), TOPIC "-%s", named->name);
+    change.removal = string_of(named->name);
+    if (named->records > 0 && !comeback_run(&comeback, change)) {
+        return;
+    }
+    for (int32_t i = 0; named->records > 0 && i < UNDO_PARTITIONS; i++) {
+        const struct partition *leader = leader_of(&comeback, i);
+
+        records += leader->high_watermark - partition_start_offset(leader);
+        for (int64_t at = partition_start_offset(leader); at < leader->high_watermark && at < UNDO_OFFSETS_MAX; at++) {
+            undo->partitions[i].restored[at]++;
+        }
+    }
+    for (const struct removal_part *part = named->parts; part != NULL; part = part->next) {
+        undo->partitions[part->partition].lost += part->removal.lost;
+    }
+    if (records != named->records) {
+        sim_fail(scene_of(undo)->world, "U4: %s lists %" PRId64 " offsets, and returns with %" PRId64, named->name,
+                 named->records, records);
+    }
+    sim_reached(scene_of(undo)->world, named->parts->removal.cause == REMOVAL_RETENTION
+                                           ? "undo: changed retention restored"
+                                           : "undo: removal restored");
+}
+
+/* `start` is the partition's log start offset. */
+static void undo_account_for(const struct undo *undo, int32_t index, int64_t start)
+{
+    const struct scene *scene = scene_of(undo);
+    const struct undo_partition *partition = &undo->partitions[index];
+    const bool noticed = tier_notice_of(peek_image(scene->cluster), NOTICE_GIVEN_UP, STRING(TOPIC), index).data != NULL;
+    int64_t missing = 0;
+
+    for (int64_t at = 0; at < partition->end && at < UNDO_OFFSETS_MAX; at++) {
+        if (partition->restored[at] > (at < start ? 1 : 0)) {
+            sim_fail(scene->world, "U2: undoing the removals of %s-%d doubles offset %" PRId64, TOPIC, index, at);
+        }
+        missing += at < start && partition->restored[at] == 0 &&
+                   (at < partition->ordinary_start || at >= partition->ordinary_end);
+    }
+    if (missing > partition->lost || (partition->lost > 0 && (!noticed || !undo->crowded))) {
+        sim_fail(scene->world, "U2: no removal restores %" PRId64 " offsets of %s-%d, and %" PRId64 " are given up%s",
+                 missing, TOPIC, index, partition->lost, undo->crowded ? "" : " although the disks had room");
+    }
+    if (partition->lost > 0) {
+        sim_reached(scene->world, "undo: records given up");
+    }
+}
+
+/* `promised` is the name of a removal that a response has given, or empty. */
+static bool undo_removals(struct undo *undo, struct uuid id, const char *promised)
+{
+    struct scene *scene = scene_of(undo);
+    struct comeback topic = {.undo = undo, .name = TOPIC};
+    const struct named_removal *named;
+    int64_t starts[UNDO_PARTITIONS];
+    bool listed = promised[0] == '\0';
+    struct arena arena;
+
+    bucket_rest(undo->bucket);
+    if (!scene_wait(scene, undo_holds_nothing, &topic, "U2: removed records are backed up and leave the disks")) {
+        return false;
+    }
+    for (int32_t i = 0; i < UNDO_PARTITIONS; i++) {
+        starts[i] = partition_start_offset(leader_of(&topic, i));
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    const size_t count = tier_removals_of(peek_image(scene->cluster),
+                                          (struct removal_scope){id, UNDO_PARTITIONS, INT64_MAX, 0}, &arena, &named);
+
+    for (size_t i = 0; i < count && sim_failure(scene->world) == NULL; i++) {
+        listed |= strcmp(named[i].name, promised) == 0;
+        undo_restore_removal(undo, id, &named[i]);
+    }
+    arena_deinit(&arena);
+    for (int32_t i = 0; i < UNDO_PARTITIONS && sim_failure(scene->world) == NULL; i++) {
+        undo_account_for(undo, i, starts[i]);
+    }
+    if (!listed && sim_failure(scene->world) == NULL) {
+        sim_fail(scene->world, "U4: the removal %s is not listed", promised);
+    }
+    return sim_failure(scene->world) == NULL;
 }
 
 static bool undo_has_copies(void *context)
@@ -505,7 +669,7 @@ static bool undo_purge(struct undo *undo, struct uuid first_id, struct uuid id)
     struct comeback restored = {.undo = undo, .name = LISTED_TOPIC};
     const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, 2 * SCENE_PATIENCE_NS);
 
-    (void)undo_delete(undo, id, true);
+    undo_delete(undo, id, true);
     while (purge.left && sim_failure(scene->world) == NULL) {
         sim_run_for(scene->world, NS_PER_SECOND);
         purge.left = false;
@@ -545,7 +709,7 @@ bool undo_mistakes(struct undo *undo, struct bucket *bucket)
     }
     const struct uuid first_id = id_of(undo, TOPIC);
     struct uuid id = first_id;
-    struct trim trim = {0};
+    char promised[REMOVAL_NAME_MAX] = "";
     int64_t deleted_ms = 0;
 
     undo->faults = draw(undo, 0, 2) > 0;
@@ -554,14 +718,19 @@ bool undo_mistakes(struct undo *undo, struct bucket *bucket)
     }
     for (int64_t trims = draw(undo, 1, 3); trims > 0 && sim_failure(scene->world) == NULL; trims--) {
         undo_write(undo);
-        trim = undo_trim(undo, draw(undo, 0, 3) == 0);
+        undo_trim(undo, draw(undo, 0, 3) == 0, promised);
     }
     undo_write(undo);
+    if (draw(undo, 0, 2) == 0) {
+        undo_outage(undo, promised);
+    } else if (draw(undo, 0, 1) == 0) {
+        undo_mistype_retention(undo);
+    }
     if (draw(undo, 0, 2) > 0) {
         deleted_ms = archive_latest_ms(bucket->archive);
         (void)undo_deletion(undo, &id);
     }
-    const bool well = sim_failure(scene->world) == NULL && undo_trimming(undo, id, trim) &&
+    const bool well = sim_failure(scene->world) == NULL && undo_removals(undo, id, promised) &&
                       undo_restore_listed(undo, id, deleted_ms) && undo_purge(undo, first_id, id);
 
     undo->faults = false;

@@ -126,7 +126,8 @@ static struct tier_change_result decide_change(struct fixture *fixture, struct t
 
     tier_change_request(&request, &change);
     tier_table_alter(&fixture->decision, &request, &response);
-    assert_true(tier_change_error(&response) == ERROR_NONE || fixture->records.count == 0);
+    assert_true(tier_change_error(&response) == ERROR_NONE || fixture->records.count == 0 ||
+                tier_change_error(&response) == ERROR_OFFSET_NOT_AVAILABLE);
     commit(fixture);
     return tier_change_result_of(&response);
 }
@@ -571,7 +572,7 @@ static struct tier_copy listed_copy(int64_t written_ms, int64_t records)
 
 static struct tier_backup_status backup_status(struct fixture *fixture)
 {
-    return tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), DAY_MS,
+    return tier_backup_status_of(fixture->image, image_topic_by_name(fixture->image, STRING("c")), DAY_MS, 0,
                                  &fixture->arena);
 }
 
@@ -585,11 +586,11 @@ static void report_copies(struct fixture *fixture, int32_t index, struct tier_co
 }
 
 /* Decides a deletion of topic "c" that began at `since_offset`. Returns whether it waits. */
-static bool deletion_waits(struct fixture *fixture, int64_t since_offset, int64_t waited_ms, bool *backed_up)
+static bool deletion_waits(struct fixture *fixture, int64_t since_offset, bool *backed_up)
 {
     struct delete_topics_request_topics topics[] = {{.name = STRING("c")}};
     const struct delete_topics_request request = {.topics_count = 1, .topics = topics};
-    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS, .waited_ms = waited_ms, .since_offset = since_offset};
+    struct backup_wait wait = {.since_offset = since_offset};
     struct delete_topics_response response;
 
     decide(fixture);
@@ -598,7 +599,8 @@ static bool deletion_waits(struct fixture *fixture, int64_t since_offset, int64_
     fixture->decision.backup_wait = NULL;
     *backed_up = response.responses->backed_up;
     commit(fixture);
-    assert_true(wait.waiting == (image_topic_by_name(fixture->image, topics[0].name) != NULL));
+    assert_true((wait.waiting || response.responses->error_code == ERROR_KAFKA_STORAGE_ERROR) ==
+                (image_topic_by_name(fixture->image, topics[0].name) != NULL));
     return wait.waiting;
 }
 
@@ -610,25 +612,124 @@ static void a_deletion_waits_for_a_backup_of_its_own(void **state)
     const struct uuid id = create_copied(fixture, "c");
     struct tier_backup_report answer = {.outcome = BACKUP_STORED};
 
-    assert_true(deletion_waits(fixture, image_offset(fixture->image), 0, &backed_up));
+    assert_true(deletion_waits(fixture, image_offset(fixture->image), &backed_up));
     answer.request = tier_backup_request_of(fixture->image, id).offset;
     report_backup(fixture, -1, 0, answer);
-    int64_t since = image_offset(fixture->image);
+    const int64_t since = image_offset(fixture->image);
 
-    assert_true(deletion_waits(fixture, since, 0, &backed_up)); /* the first one was abandoned */
+    assert_true(deletion_waits(fixture, since, &backed_up)); /* the first one was abandoned */
     report_backup(fixture, -1, 0, answer);
     answer.request = tier_backup_request_of(fixture->image, id).offset;
     report_backup(fixture, (partition_of(fixture, "c", 0).leader % 3) + 1, 0, answer);
-    assert_true(deletion_waits(fixture, since, 50, &backed_up));
+    assert_true(deletion_waits(fixture, since, &backed_up));
     report_backup(fixture, -1, 0, answer);
-    assert_false(deletion_waits(fixture, since, 100, &backed_up));
+    assert_false(deletion_waits(fixture, since, &backed_up));
     assert_true(backed_up);
+}
+
+static void a_deletion_whose_backup_fails_removes_nothing_unless_a_disk_needs_the_room(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct uuid id = create_copied(fixture, "c");
+    bool backed_up;
+
+    for (enum backup_outcome outcome = BACKUP_FAILED; outcome <= BACKUP_NEEDS_ROOM; outcome++) {
+        const int64_t since = image_offset(fixture->image);
+
+        assert_true(deletion_waits(fixture, since, &backed_up));
+        report_backup(fixture, -1, 0,
+                      (struct tier_backup_report){.request = tier_backup_request_of(fixture->image, id).offset,
+                                                  .outcome = (int8_t)outcome});
+        assert_false(deletion_waits(fixture, since, &backed_up) || backed_up);
+        assert_int_equal(image_topic_by_id(fixture->image, id) != NULL, outcome == BACKUP_FAILED);
+        assert_int_equal(tier_notice_count(fixture->image, NOTICE_GIVEN_UP), outcome == BACKUP_NEEDS_ROOM);
+    }
+}
+
+/* A Kafka client's DeleteRecords, or with `time_ms` that of an operator. */
+static void report_trim(struct fixture *fixture, int32_t index, int64_t offset, int64_t time_ms)
+{
+    report_backup(fixture, -1, index,
+                  (struct tier_backup_report){.request = -1,
+                                              .log_start = offset,
+                                              .cause = time_ms > 0 ? REMOVAL_TRIM : REMOVAL_DELETE_RECORDS,
+                                              .time_ms = time_ms});
+}
+
+/* The backup has the offsets from 0 to 100. */
+static void report_covered(struct fixture *fixture, int32_t index, int64_t written_ms, int64_t covered_end)
+{
+    struct tier_copy copies[] = {listed_copy(written_ms, 100), listed_copy(1000, 100)};
+
+    report_backup(fixture, -1, index,
+                  (struct tier_backup_report){.current_ms = written_ms,
+                                              .oldest_ms = 1000,
+                                              .copies = copies,
+                                              .copies_count = written_ms > 1000 ? 2 : 1,
+                                              .end_offset = 100,
+                                              .covered_end = covered_end});
+}
+
+static void the_trims_of_all_partitions_share_a_name_until_a_partition_has_another(void **state)
+{
+    struct fixture *fixture = *state;
+
+    must_create(fixture, "c", 2);
+    ACCEPTED(CONFIG_TOPIC, "c", "remote.backup.enable", "true");
+    report_trim(fixture, 0, 10, 5000);
+    report_trim(fixture, 1, 20, 5000);
+    report_covered(fixture, 0, 1000, 10);
+    assert_int_equal(backup_status(fixture).removals->kept_ms, -1);
+    report_covered(fixture, 1, 1000, 20);
+    report_trim(fixture, 0, 15, 5000); /* the request was repeated after more records had arrived */
+    const struct tier_backup_status status = backup_status(fixture);
+
+    assert_int_equal(status.removals_count, 2);
+    assert_true(string_is(status.removals[0].removal, "trim-19700101T000005.001Z"));
+    assert_true(status.removals[0].records == 5 && status.removals[0].kept_ms == -1);
+    assert_true(string_is(status.removals[1].removal, "trim-19700101T000005.000Z"));
+    assert_true(status.removals[1].records == 30 && status.removals[1].partitions == 2);
+    assert_true(status.removals[1].kept_ms >= DAY_MS);
+}
+
+static void routine_trims_merge_and_wait_for_the_periodic_backup(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct topic_partition partition = {create_copied(fixture, "c"), 0};
+    struct removal held;
+
+    report_trim(fixture, 0, 10, 0);
+    report_trim(fixture, 0, 20, 0);
+    assert_true(tier_removal_at(fixture->image, partition, REMOVALS_HELD, 0, &held) && held.urgent && held.end == 20);
+    report_covered(fixture, 0, 1000, 10); /* the backup began between the two */
+    report_trim(fixture, 0, 30, 0);
+    assert_true(tier_removal_at(fixture->image, partition, REMOVALS_HELD, 0, &held));
+    assert_true(!held.urgent && held.start == 10 && held.end == 30);
+    assert_false(tier_removal_at(fixture->image, partition, REMOVALS_HELD, 1, &held));
+
+    struct tier_change change = tier_change_of(TIER_RESTORE, partition.topic_id);
+    char name[REMOVAL_NAME_MAX];
+
+    (void)snprintf(name, sizeof(name), "%.*s", STRING_ARGS(backup_status(fixture).removals[0].removal));
+    change.new_name = STRING("old");
+    change.removal = string_of(name);
+    decide(fixture);
+    assert_int_equal(decide_change(fixture, change).error_code, ERROR_OFFSET_NOT_AVAILABLE);
+    assert_true(tier_removal_at(fixture->image, partition, REMOVALS_HELD, 0, &held) && held.urgent);
+}
+
+static void a_removal_whose_records_or_backup_are_gone_is_listed_as_lost(void **state)
+{
+    struct fixture *fixture = *state;
 
     (void)create_copied(fixture, "c");
-    since = image_offset(fixture->image);
-    assert_true(deletion_waits(fixture, since, 0, &backed_up));
-    assert_true(deletion_waits(fixture, since, BACKUP_WAIT_MS - 1, &backed_up));
-    assert_false(deletion_waits(fixture, since, BACKUP_WAIT_MS, &backed_up) || backed_up);
+    report_trim(fixture, 0, 10, 5000);
+    report_backup(fixture, -1, 0, (struct tier_backup_report){.request = -1, .local_start = 4});
+    assert_true(string_is(tier_notice_of(fixture->image, NOTICE_GIVEN_UP, STRING("c"), 0), "offsets 0 to 3"));
+    report_covered(fixture, 0, 2000, 10);
+    assert_true(backup_status(fixture).removals->records == 6 && backup_status(fixture).removals->lost == 4);
+    report_covered(fixture, 0, 3000, 0); /* its list lacks the backup of 2000 */
+    assert_true(backup_status(fixture).removals->records == 0 && backup_status(fixture).removals->lost == 10);
 }
 
 static void the_copies_of_one_round_make_one_restore_point(void **state)
@@ -733,7 +834,7 @@ static void a_repeated_deletion_spares_a_new_topic_of_the_name(void **state)
     struct fixture *fixture = *state;
     struct delete_topics_request_topics topic = {.name = STRING("a")};
     const struct delete_topics_request request = {.topics_count = 1, .topics = &topic};
-    struct backup_wait wait = {.limit_ms = BACKUP_WAIT_MS};
+    struct backup_wait wait = {0};
     struct delete_topics_response response;
     struct arena arena;
 
@@ -834,6 +935,10 @@ int run_tier_tests(void)
         TEST(whole_copies_are_kept_for_the_capped_time),
         TEST(another_name_needs_the_right_to_read_the_old_one),
         TEST(a_deletion_waits_for_a_backup_of_its_own),
+        TEST(a_deletion_whose_backup_fails_removes_nothing_unless_a_disk_needs_the_room),
+        TEST(the_trims_of_all_partitions_share_a_name_until_a_partition_has_another),
+        TEST(routine_trims_merge_and_wait_for_the_periodic_backup),
+        TEST(a_removal_whose_records_or_backup_are_gone_is_listed_as_lost),
         TEST(the_copies_of_one_round_make_one_restore_point),
         TEST(a_restore_needs_a_copy_and_the_right_to_read),
         TEST(another_request_with_the_same_arguments_finds_that_the_topic_exists),

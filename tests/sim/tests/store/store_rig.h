@@ -38,6 +38,9 @@ struct site {
     const char *const *node_settings;
 };
 
+/* Whether the nodes of the next cluster measure their disks. */
+static bool nodes_watch_disks;
+
 /* Each test chooses the topics that are backed up, and waits only seconds for earlier backups to expire. */
 static const char *const CONTROLLER_SETTINGS[] = {"remote.backup.interval.ms=1000", "log.remote.backup.enable=false",
                                                   NULL};
@@ -58,6 +61,7 @@ static inline void add_cluster(struct site *site, struct rig *rig, const char *m
     rig->scene.world = site->world;
     rig->scene.cluster = cluster_create(site->world, &(struct cluster_options){
         .mark = mark, .id = id, .controllers = 1, .nodes = nodes, .loops = 2, .store = site->store,
+        .watch_loop = nodes_watch_disks,
         .controller_settings = CONTROLLER_SETTINGS, .node_settings = site->node_settings});
     rig->scene.hosts[0] = sim_process_name(cluster_node(rig->scene.cluster, 0));
 }
@@ -85,6 +89,15 @@ static inline void await_service(struct rig *rig)
 {
     assert_true(sim_run_until(rig->scene.world, is_serving, rig, PATIENCE_MS * NS_PER_MS));
     sim_run_for(rig->scene.world, SETTLE_NS);
+}
+
+static inline void restart_nodes(struct rig *rig)
+{
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, i), SIM_KILL);
+        sim_process_start(cluster_node(rig->scene.cluster, i));
+    }
+    await_service(rig);
 }
 
 static inline int setup_with(void **state, const char *const *node_settings)
@@ -185,8 +198,10 @@ static inline void empty_manually(struct rig *rig)
 {
     struct delete_records_request_topics_partitions row = {.offset = -1};
     struct delete_records_request_topics topic = {.name = rig->topic, .partitions = &row, .partitions_count = 1};
-    const struct delete_records_request request = {
-        .topics = &topic, .topics_count = 1, .timeout_ms = PATIENCE_MS, .manual = true};
+    const struct delete_records_request request = {.topics = &topic,
+                                                   .topics_count = 1,
+                                                   .timeout_ms = PATIENCE_MS,
+                                                   .removal_ms = (int64_t)(sim_now_ns(rig->scene.world) / NS_PER_MS)};
 
     ask(rig, (struct kafka_route){.kind = KAFKA_TO_LEADER, .name = rig->topic}, API_DELETE_RECORDS, 2, &request,
         delete_records_error);
@@ -288,6 +303,43 @@ static inline void start_restore(struct rig *rig, const char *topic, int64_t bef
     change.new_name = string_of(name);
     change.request_id = (int64_t)sim_now_ns(rig->scene.world);
     send_change(rig, change);
+}
+
+/* The removals of a topic with one partition; `index` 0 is the newest. Its parts must not be used. */
+static inline struct named_removal removal_of(const struct rig *rig, const char *topic, size_t index)
+{
+    const struct removal_scope scope = {id_of(rig, topic), 1, INT64_MAX, 0};
+    const struct named_removal *named;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    const struct named_removal found =
+        index < tier_removals_of(image_of(rig), scope, &arena, &named) ? named[index] : (struct named_removal){0};
+
+    arena_deinit(&arena);
+    return found;
+}
+
+/* Restores a removal as the topic `name`, once its backup is made. */
+static inline void restore_removal(struct rig *rig, const char *topic, size_t index, const char *name)
+{
+    const struct named_removal named = removal_of(rig, topic, index);
+    struct tier_change change = tier_change_of(TIER_RESTORE, id_of(rig, topic));
+
+    change.removal = string_of(named.name);
+    change.new_name = string_of(name);
+    change.request_id = (int64_t)sim_now_ns(rig->scene.world);
+    struct incremental_alter_configs_request request;
+
+    tier_change_request(&request, &change);
+    if (named.kept_ms < 0) {
+        assert_int_equal(tier_change_error(ask(rig, to_any_node(), API_INCREMENTAL_ALTER_CONFIGS, TIER_REQUEST_VERSION,
+                                               &request, NULL)),
+                         ERROR_OFFSET_NOT_AVAILABLE);
+        sim_run_for(rig->scene.world, SETTLE_NS);
+    }
+    send_change(rig, change);
+    sim_run_for(rig->scene.world, 3 * SETTLE_NS);
 }
 
 #endif

@@ -1,5 +1,6 @@
 /* What a mistake removes between two periodic backups, which are an hour apart here, can be restored. */
 #include "common/tier/backup_state.h"
+#include "storage-node/log/compacted_end.h"
 #include "tests/sim/clocks.h"
 #include "tests/sim/tests/store/store_rig.h"
 
@@ -18,6 +19,15 @@ static int setup_hourly(void **state)
                                            NULL};
 
     return setup_with(state, settings);
+}
+
+static int setup_watched(void **state)
+{
+    nodes_watch_disks = true;
+    const int result = setup_hourly(state);
+
+    nodes_watch_disks = false;
+    return result;
 }
 
 /* A topic with one periodic backup, which lacks its records. */
@@ -41,10 +51,33 @@ static void restore_newest(struct rig *rig)
 static void expect_removed_and_restorable(struct rig *rig, int64_t records)
 {
     sim_run_for(rig->scene.world, 5 * SETTLE_NS);
-    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), records);
-    assert_int_equal(listed(rig, "orders").copies[0].records, records);
-    restore_newest(rig);
+    assert_int_equal(partition_log_start_offset(leader_of(rig, "orders")->log), records);
+    restore_removal(rig, "orders", 0, "old");
     expect_log(rig, "old", 3, 0, records);
+}
+
+static void fill_disks(struct rig *rig, uint64_t percent)
+{
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_disk_volume(cluster_node(rig->scene.cluster, i), "/data", VOLUME_BYTES, VOLUME_BYTES / 100 * percent);
+    }
+}
+
+static void set_store_down(struct site *site, bool down)
+{
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = down});
+}
+
+/* Clients see no record of "orders", and every replica has the files from `kept_start` on. */
+static void expect_hidden(const struct rig *rig, int64_t kept_start, int64_t end)
+{
+    expect_log(rig, "orders", 3, end, end);
+    for (int32_t i = 0; i < OLD_NODES; i++) {
+        const struct partition *replica =
+            peek_replica(rig->scene.cluster, CLUSTER_NODE_ID_FIRST + i, id_of(rig, "orders"), 0);
+
+        assert_int_equal(partition_log_start_offset(replica->log), kept_start);
+    }
 }
 
 static void a_changed_retention_of_the_topic_waits_for_a_backup(void **state)
@@ -83,11 +116,7 @@ static void a_restart_hides_no_changed_retention(void **state)
     struct rig *rig = orders_with(*state, 7);
 
     configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    for (unsigned i = 0; i < OLD_NODES; i++) {
-        sim_process_crash(cluster_node(rig->scene.cluster, i), SIM_KILL);
-        sim_process_start(cluster_node(rig->scene.cluster, i));
-    }
-    await_service(rig);
+    restart_nodes(rig);
     expect_removed_and_restorable(rig, 7);
 }
 
@@ -101,39 +130,119 @@ static void nothing_expires_before_the_first_backup(void **state)
     expect_removed_and_restorable(rig, 7);
 }
 
-static void a_store_that_is_down_only_delays_a_changed_retention(void **state)
+static void expect_undo_after_outage(struct site *site, void (*mistake)(struct rig *rig))
+{
+    struct rig *rig = orders_with(site, 7);
+
+    set_store_down(site, true);
+    mistake(rig);
+    sim_run_for(site->world, SETTLE_NS);
+    expect_hidden(rig, 0, 7);
+    restart_nodes(rig);
+    sim_run_for(site->world, 7200 * NS_PER_SECOND);
+    expect_hidden(rig, 0, 7);
+    set_store_down(site, false);
+    sim_run_for(site->world, 400 * NS_PER_SECOND);
+    expect_hidden(rig, 7, 7);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void shorten_retention(struct rig *rig)
+{
+    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
+}
+
+static void a_changed_retention_outlasts_restarts_and_an_outage_of_the_store(void **state)
+{
+    expect_undo_after_outage(*state, shorten_retention);
+}
+
+static void an_emptying_outlasts_restarts_and_an_outage_of_the_store(void **state)
+{
+    expect_undo_after_outage(*state, empty_manually);
+}
+
+static void a_disk_that_needs_the_room_gives_up_removed_records_and_says_so(void **state)
 {
     struct site *site = *state;
     struct rig *rig = orders_with(site, 7);
 
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
-    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    sim_run_for(site->world, 60 * NS_PER_SECOND);
-    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 0);
-    sim_run_for(site->world, 120 * NS_PER_SECOND);
-    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
+    set_store_down(site, true);
+    fill_disks(rig, 96);
+    empty_manually(rig);
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    expect_hidden(rig, 7, 7);
+    assert_int_equal(removal_of(rig, "orders", 0).lost, 7);
+    assert_true(reports(rig, "removed_without_backup", "removed records of orders-0 (offsets 0 to 6) "));
+    produce(rig, 0, 1, 0);
+    assert_true(string_is(delete_by_name(rig, rig->topic, 5)->backup_gap, "a disk needed the room"));
 }
 
-/* The store is slow, so that the retention is checked while the copy is made. */
-static void one_backup_has_all_records_of_a_changed_retention(void **state)
+static void turning_backups_off_releases_removed_records(void **state)
 {
     struct site *site = *state;
-    struct rig *rig = &site->old;
+    struct rig *rig = orders_with(site, 7);
 
-    create_topic(rig, "orders", COPIED);
-    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "1000");
-    produce(rig, 0, 5, 0);
+    set_store_down(site, true);
+    empty_manually(rig);
+    configure(rig, CONFIG_TOPIC, "orders", COPIED, "false");
     sim_run_for(site->world, 3 * SETTLE_NS);
-    produce(rig, 0, 2, 0);
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.refuse_per_million = 300000,
-                                                                 .slow_per_million = 1000000,
-                                                                 .slow_ns = 4 * NS_PER_SECOND});
-    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    for (int i = 0; listed(rig, "orders").copies[0].records < 7; i++) {
-        assert_true(i < 1000);
-        assert_int_not_equal(partition_start_offset(leader_of(rig, "orders")), 5);
-        sim_run_for(site->world, 100 * NS_PER_MS);
+    expect_hidden(rig, 7, 7);
+    assert_false(leader_of(rig, "orders")->role.holds_removed || reports(rig, "removed_without_backup", ""));
+}
+
+static void trims_inside_one_batch_are_restored_without_overlap(void **state)
+{
+    struct rig *rig = orders_with(*state, 7);
+
+    delete_records(rig, 2);
+    sim_run_for(rig->scene.world, SETTLE_NS);
+    delete_records(rig, 5); /* routine, so only the restore has it backed up */
+    sim_run_for(rig->scene.world, SETTLE_NS);
+    assert_int_equal(removal_of(rig, "orders", 0).kept_ms, -1);
+    restore_removal(rig, "orders", 0, "second");
+    restore_removal(rig, "orders", 1, "first");
+    expect_log(rig, "first", 3, 0, 2);
+    expect_log(rig, "second", 3, 2, 5);
+}
+
+/* Kafka Streams trims its repartition topics twice a minute. */
+static void routine_trims_cause_one_backup_an_hour(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 1);
+
+    configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
+    for (int64_t end = 1; end <= 300; end++) {
+        delete_records(rig, end);
+        produce(rig, 0, 1, 0);
+        sim_run_for(site->world, 30 * NS_PER_SECOND);
     }
+    assert_in_range(listed(rig, "orders").count, 4, 5);
+    assert_true(partition_log_start_offset(leader_of(rig, "orders")->log) > 200);
+}
+
+static void compaction_after_a_change_waits_for_a_backup_on_every_replica(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    set_store_down(site, true);
+    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "1000");
+    configure(rig, CONFIG_TOPIC, "orders", "cleanup.policy", "compact");
+    sim_run_for(site->world, 7200 * NS_PER_SECOND);
+    for (int32_t i = 0; i < OLD_NODES; i++) {
+        assert_int_equal(
+            partition_log_compacted_end(
+                peek_replica(rig->scene.cluster, CLUSTER_NODE_ID_FIRST + i, id_of(rig, "orders"), 0)->log),
+            0);
+    }
+    set_store_down(site, false);
+    sim_run_for(site->world, 400 * NS_PER_SECOND);
+    assert_int_equal(partition_log_compacted_end(leader_of(rig, "orders")->log), 7);
+    assert_true(string_starts_with(string_of(removal_of(rig, "orders", 0).name), STRING("compaction-")));
+    restore_removal(rig, "orders", 0, "old");
+    expect_log(rig, "old", 3, 0, 7);
 }
 
 /* Sixty checks of the retention remove records, in the minute after a change. */
@@ -150,39 +259,6 @@ static void continuous_expiry_causes_few_backups(void **state)
     }
     assert_true(partition_start_offset(leader_of(rig, "orders")) > 20);
     assert_in_range(sim_store_count(site->store, copies_of(rig, "orders", STORE_KIND_MANIFEST).text), 2, 6);
-}
-
-/* The leader of another partition may be in a rolling restart, and make its first backup half a minute later. */
-static void expect_newest_backup_stays(struct rig *rig, int64_t records)
-{
-    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "500");
-    for (int second = 0; second < 30; second++) {
-        produce(rig, 0, 1, 0);
-        sim_run_for(rig->scene.world, NS_PER_SECOND);
-    }
-    assert_true(partition_start_offset(leader_of(rig, "orders")) >= records);
-    assert_true(listed(rig, "orders").copies[0].records >= records);
-}
-
-static void the_backup_before_a_changed_retention_stays_the_newest(void **state)
-{
-    struct rig *rig = orders_with(*state, 100);
-
-    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    expect_newest_backup_stays(rig, 100);
-}
-
-/* The log is unchanged at the change, so the backup that it has already stands for the first one. */
-static void a_backup_that_a_changed_retention_reuses_stays_the_newest_too(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = orders_with(site, 100);
-
-    configure(rig, CONFIG_TOPIC, "orders", "retention.bytes", "1000000000");
-    sim_run_for(site->world, 60 * NS_PER_SECOND);
-    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    sim_run_for(site->world, SETTLE_NS);
-    expect_newest_backup_stays(rig, 100);
 }
 
 static void count_aborted(void *context, int64_t producer_id, int64_t first_offset)
@@ -202,17 +278,16 @@ static void expect_outcome_of_trimmed_transaction(struct site *site, bool commit
     const int64_t id = begin_transaction(rig);
 
     produce(rig, 0, 5, id);
-    delete_records(rig, 5);
+    delete_records(rig, 3);
+    produce(rig, 0, 4, 0);
     sim_run_for(site->world, SETTLE_NS);
-    assert_int_equal(listed(rig, "orders").copies[0].undecided, 1);
+    assert_int_equal(removal_of(rig, "orders", 0).kept_ms, -1);
     ask(rig, to_transaction(), API_END_TXN, 3,
         &(struct end_txn_request){.transactional_id = TRANSACTION, .producer_id = id, .committed = committed},
         end_txn_error);
-    sim_run_for(site->world, 3 * SETTLE_NS);
-    assert_int_equal(listed(rig, "orders").copies[0].undecided, 0);
-    restore_newest(rig);
-    expect_log(rig, "old", 3, 0, 6);
-    assert_int_equal(partition_log_aborted(leader_of(rig, "old")->log, 0, 6, count_aborted, &aborted), STATUS_OK);
+    restore_removal(rig, "orders", 0, "old");
+    expect_log(rig, "old", 3, 0, 4); /* with the marker */
+    assert_int_equal(partition_log_aborted(leader_of(rig, "old")->log, 0, 4, count_aborted, &aborted), STATUS_OK);
     assert_int_equal(aborted, committed ? 0 : 1);
 }
 
@@ -242,7 +317,6 @@ static void a_periodic_backup_names_its_open_transactions(void **state)
     produce(rig, 0, 5, id);
     configure(rig, CONFIG_TOPIC, "orders", COPIED, "true");
     sim_run_for(site->world, 3 * SETTLE_NS);
-    assert_int_equal(listed(rig, "orders").copies[0].undecided, 0); /* no restore waits for it */
     restore_newest(rig);
     assert_int_equal(chosen_for(rig, "old").undecided, 1);
     assert_int_equal(chosen_for(rig, "old").producer_ids[0], id);
@@ -286,6 +360,7 @@ static void the_leader_replaces_a_backup_that_a_restore_has_found_damaged(void *
     sim_run_for(site->world, 5 * SETTLE_NS);
     assert_true(chosen_for(rig, "first").skipped);
     delete_records(rig, 7);
+    sim_run_for(site->world, SETTLE_NS);
     restore_newest(rig);
     expect_log(rig, "old", 3, 0, 7);
     store_inventory_deinit(&data);
@@ -318,48 +393,7 @@ static void a_requested_backup_replaces_a_lost_one(void **state)
     expect_log(rig, "old", 3, 0, 7);
 }
 
-/* The newest backup has every record, and the store has gone down since. */
-static struct rig *backed_up_orders_without_store(struct site *site)
-{
-    struct rig *rig = orders_with(site, 7);
-
-    back_up_now(rig);
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
-    return rig;
-}
-
-static void emptying_a_backed_up_topic_needs_no_store(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = backed_up_orders_without_store(site);
-    const uint64_t begun_ns = sim_now_ns(site->world);
-
-    empty_manually(rig);
-    assert_null(last_trim(rig)->backup_gap.data);
-    assert_int_equal(last_trim(rig)->copied_ms, listed(rig, "orders").copies[0].written_ms);
-    assert_true(sim_now_ns(site->world) - begun_ns < NS_PER_SECOND);
-}
-
-static void deleting_a_backed_up_topic_needs_no_store(void **state)
-{
-    struct rig *rig = backed_up_orders_without_store(*state);
-
-    assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
-}
-
-/* The next periodic backup would be the one that checks the store, which a deletion does not wait for. */
-static void deleting_a_long_idle_topic_needs_no_store(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = orders_with(site, 7);
-
-    back_up_now(rig);
-    sim_run_for(site->world, 5 * 3660 * NS_PER_SECOND);
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.down = true});
-    assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
-}
-
-/* The leader has found that its newest backup is lost, and the store has no space for another. */
+/* The newest backup had every record, but the store has lost its objects. */
 static struct rig *orders_with_lost_backup(struct site *site)
 {
     struct rig *rig = orders_with(site, 7);
@@ -368,26 +402,37 @@ static struct rig *orders_with_lost_backup(struct site *site)
     assert_int_equal(store_inventory_erase_folder(sim_store_of(site->store, NULL), &(struct store_call){0},
                                                   copies_of(rig, "orders", STORE_KIND_DATA).text),
                      STATUS_OK);
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.full = true});
-    back_up_now(rig);
     return rig;
 }
 
-static void a_trim_does_not_trust_a_backup_that_is_known_to_be_lost(void **state)
+static void an_emptying_checks_the_backup_that_has_its_records(void **state)
 {
     struct rig *rig = orders_with_lost_backup(*state);
 
     empty_manually(rig);
-    assert_non_null(last_trim(rig)->backup_gap.data);
+    expect_removed_and_restorable(rig, 7);
 }
 
-static void a_changed_retention_of_a_backed_up_topic_needs_no_store(void **state)
+static void a_deletion_checks_the_backup_that_has_its_records(void **state)
 {
-    struct rig *rig = backed_up_orders_without_store(*state);
+    struct rig *rig = orders_with_lost_backup(*state);
+    const struct uuid id = id_of(rig, "orders");
 
-    configure(rig, CONFIG_TOPIC, "orders", "retention.ms", SHORT_RETENTION);
-    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
-    assert_int_equal(partition_start_offset(leader_of(rig, "orders")), 7);
+    assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(rig->scene.world, 3 * SETTLE_NS);
+    expect_log(rig, "orders", 3, 0, 7);
+}
+
+static void a_lost_backup_that_cannot_be_replaced_is_not_offered(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with_lost_backup(site);
+
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.full = true});
+    back_up_now(rig);
+    assert_int_equal(listed(rig, "orders").copies[0].records, 0);
+    assert_true(reports(rig, "backup_damaged", "an object of a backup of orders-0 "));
 }
 
 static void a_restored_topic_is_not_compacted(void **state)
@@ -409,13 +454,15 @@ static void an_undelete_shortens_the_life_of_no_backup(void **state)
     configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
     configure(rig, CONFIG_TOPIC, "orders", "remote.undelete.ms", "15000");
     delete_records(rig, 7);
+    sim_run_for(site->world, SETTLE_NS);
     const int64_t before_ms = listed(rig, "orders").copies[0].written_ms + 1;
 
-    sim_run_for(site->world, SETTLE_NS);
     (void)delete_by_name(rig, rig->topic, 5);
     send_change(rig, tier_change_of(TIER_UNDELETE, id));
     sim_run_for(site->world, 20 * SETTLE_NS);
     assert_true(tier_kept_copies_expiry(image_of(rig), id_of(rig, "orders")) > before_ms + 86400000);
+    restore_removal(rig, "orders", 0, "old");
+    expect_log(rig, "old", 3, 0, 7);
 }
 
 static void a_damaged_data_object_gives_the_previous_backup(void **state)
@@ -425,12 +472,10 @@ static void a_damaged_data_object_gives_the_previous_backup(void **state)
     struct store_inventory before = {0};
     struct store_inventory after = {0};
 
-    delete_records(rig, 1);
+    back_up_now(rig);
     list_objects(site, STORE_KIND_DATA, &before);
-    sim_run_for(site->world, SETTLE_NS);
     produce(rig, 0, 4, 0);
-    delete_records(rig, 7);
-    sim_run_for(site->world, SETTLE_NS);
+    back_up_now(rig);
     list_objects(site, STORE_KIND_DATA, &after);
     assert_true(before.count == 1 && after.count == 2);
     const bool first_is_old = strcmp(after.items[0].name.text, before.items[0].name.text) == 0;
@@ -439,15 +484,7 @@ static void a_damaged_data_object_gives_the_previous_backup(void **state)
     restore_newest(rig);
     expect_log(rig, "old", 3, 0, 3);
     assert_true(chosen_for(rig, "old").skipped);
-    bool reported = false;
-
-    for (int32_t i = 0; i < OLD_NODES; i++) {
-        reachable_node = kafka_server_of(&rig->client, CLUSTER_NODE_ID_FIRST + i, false);
-        assert_non_null(reachable_node);
-        reported |= reports(rig, "backup_damaged", "an object of a backup of old-0 ");
-    }
-    reachable_node = NULL;
-    assert_true(reported);
+    assert_true(reports(rig, "backup_damaged", "an object of a backup of orders-0 "));
     store_inventory_deinit(&before);
     store_inventory_deinit(&after);
 }
@@ -493,13 +530,6 @@ static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
     assert_non_null(image_topic_by_name(image_of(rig), STRING("prices")));
 }
 
-static void fill_disks(struct rig *rig, uint64_t percent)
-{
-    for (unsigned i = 0; i < OLD_NODES; i++) {
-        sim_disk_volume(cluster_node(rig->scene.cluster, i), "/data", VOLUME_BYTES, VOLUME_BYTES / 100 * percent);
-    }
-}
-
 static void a_restore_spares_the_disks_and_is_no_outage(void **state)
 {
     struct site *site = *state;
@@ -507,7 +537,7 @@ static void a_restore_spares_the_disks_and_is_no_outage(void **state)
     struct tier_change change = tier_change_of(TIER_RESTORE, id_of(rig, "orders"));
     struct incremental_alter_configs_request request;
 
-    delete_records(rig, 20000);
+    back_up_now(rig);
     fill_disks(rig, 100);
     sim_run_for(site->world, 10 * SETTLE_NS);
     change.before_ms = listed(rig, "orders").copies[0].written_ms + 1;
@@ -538,22 +568,24 @@ int main(void)
         TEST(a_changed_retention_of_the_cluster_waits_for_a_backup),
         TEST(a_restart_hides_no_changed_retention),
         TEST(nothing_expires_before_the_first_backup),
-        TEST(a_store_that_is_down_only_delays_a_changed_retention),
+        TEST(a_changed_retention_outlasts_restarts_and_an_outage_of_the_store),
+        TEST(an_emptying_outlasts_restarts_and_an_outage_of_the_store),
+        cmocka_unit_test_setup_teardown(a_disk_that_needs_the_room_gives_up_removed_records_and_says_so, setup_watched,
+                                        teardown),
+        TEST(turning_backups_off_releases_removed_records),
+        TEST(trims_inside_one_batch_are_restored_without_overlap),
+        TEST(routine_trims_cause_one_backup_an_hour),
+        TEST(compaction_after_a_change_waits_for_a_backup_on_every_replica),
         TEST(continuous_expiry_causes_few_backups),
-        TEST(the_backup_before_a_changed_retention_stays_the_newest),
-        TEST(a_backup_that_a_changed_retention_reuses_stays_the_newest_too),
         TEST(a_transaction_that_commits_after_a_trim_is_restored_as_committed),
         TEST(a_transaction_that_aborts_after_a_trim_is_restored_as_aborted),
-        TEST(one_backup_has_all_records_of_a_changed_retention),
         TEST(a_periodic_backup_names_its_open_transactions),
         TEST(a_restore_notices_a_manifest_that_has_vanished),
         TEST(the_leader_replaces_a_backup_that_a_restore_has_found_damaged),
         TEST(a_requested_backup_replaces_a_lost_one),
-        TEST(emptying_a_backed_up_topic_needs_no_store),
-        TEST(deleting_a_backed_up_topic_needs_no_store),
-        TEST(deleting_a_long_idle_topic_needs_no_store),
-        TEST(a_trim_does_not_trust_a_backup_that_is_known_to_be_lost),
-        TEST(a_changed_retention_of_a_backed_up_topic_needs_no_store),
+        TEST(an_emptying_checks_the_backup_that_has_its_records),
+        TEST(a_deletion_checks_the_backup_that_has_its_records),
+        TEST(a_lost_backup_that_cannot_be_replaced_is_not_offered),
         TEST(a_restored_topic_is_not_compacted),
         TEST(an_undelete_shortens_the_life_of_no_backup),
         TEST(a_damaged_data_object_gives_the_previous_backup),

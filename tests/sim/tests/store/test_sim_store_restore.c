@@ -503,7 +503,9 @@ static void a_topic_is_undeleted_from_its_whole_copy(void **state)
     produce(rig, 0, 3, 0);
     commit(rig, 0, 9);
     delete_records(rig, 2);
+    configure(rig, CONFIG_TOPIC, "copied", COPIED, "false"); /* so that the deletion needs no store */
     delete_and_undelete(rig, "copied", "copied");
+    configure(rig, CONFIG_TOPIC, "copied", COPIED, "true");
     delete_and_undelete(rig, "copied", "again"); /* before anything was downloaded */
     sim_run_for(site->world, SETTLE_NS);
     assert_int_equal(peek_high_watermark(rig->scene.cluster, id_of(rig, "again"), 0), -1);

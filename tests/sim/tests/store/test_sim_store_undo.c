@@ -141,15 +141,33 @@ static void an_old_client_deletes_a_tiered_topic_with_a_lag(void **state)
     assert_int_equal(peek_high_watermark(rig->scene.cluster, id_of(rig, "events"), 0), 7);
 }
 
-static void a_store_that_is_down_or_full_only_delays_deletions(void **state)
+static void a_tiered_topic_is_not_deleted_while_a_transaction_holds_records_back(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+    struct string name = STRING("events");
+    const struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1, .timeout_ms = 1000};
+
+    create_topic(rig, "events", TIERED);
+    const int64_t id = begin_transaction(rig);
+
+    produce(rig, 0, 1, id);
+    produce(rig, 0, 3, 0);
+    assert_int_equal(delete_topics_error(ask(rig, to_any_node(), API_DELETE_TOPICS, 5, &request, NULL)),
+                     ERROR_KAFKA_STORAGE_ERROR);
+    sim_run_for(site->world, 100 * NS_PER_SECOND); /* the transaction times out */
+    assert_true(delete_by_name(rig, name, 5)->backed_up);
+}
+
+static void a_store_that_is_down_or_full_delays_no_trim_and_fails_a_deletion(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
     const struct sim_store_faults faults[] = {{.down = true}, {.full = true}};
+    struct string name = STRING("orders");
+    const struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1, .timeout_ms = 1000};
 
     for (size_t i = 0; i < ARRAY_COUNT(faults); i++) {
-        sim_store_faults_set(site->store, &(struct sim_store_faults){0});
-        sim_run_for(site->world, 10 * SETTLE_NS);
         create_topic(rig, "orders", COPIED);
         grow(rig, 1, 1);
         sim_store_faults_set(site->store, &faults[i]);
@@ -157,96 +175,16 @@ static void a_store_that_is_down_or_full_only_delays_deletions(void **state)
         const uint64_t begun_ns = sim_now_ns(site->world);
 
         delete_records(rig, 2);
-        assert_int_equal(last_trim(rig)->low_watermark, 2);
-        assert_true(last_trim(rig)->copied_ms == 0 && last_trim(rig)->backup_gap.size > 0);
-        const struct delete_topics_response_responses *deleted = delete_by_name(rig, rig->topic, 5);
-
-        assert_true(!deleted->backed_up && string_starts_with(deleted->backup_gap, STRING("in 1 of 1 partitions")));
-        assert_true(sim_now_ns(site->world) - begun_ns < (2 * BACKUP_WAIT_MS + 1000) * NS_PER_MS);
+        assert_true(last_trim(rig)->low_watermark == 2 && sim_now_ns(site->world) - begun_ns < NS_PER_SECOND);
+        assert_int_equal(delete_topics_error(ask(rig, to_any_node(), API_DELETE_TOPICS, 5, &request, NULL)),
+                         ERROR_KAFKA_STORAGE_ERROR);
+        sim_store_faults_set(site->store, &(struct sim_store_faults){0});
+        sim_run_for(site->world, 20 * SETTLE_NS);
+        expect_log(rig, "orders", 3, 2, 4);
+        assert_true(delete_by_name(rig, rig->topic, 5)->backed_up);
     }
 }
 
-/* Kafka Streams trims its repartition topics twice a minute. */
-static void routine_trims_cause_few_copies(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = &site->old;
-    int copies = 0;
-
-    create_topic(rig, "repartition", COPIED);
-    configure(rig, CONFIG_TOPIC, "repartition", RETENTION, "60000");
-    grow(rig, 1, 1);
-    const uint64_t begun_ns = sim_now_ns(site->world);
-
-    for (int64_t end = 2; end < 22; end++) {
-        produce(rig, 0, 1, 0);
-        delete_records(rig, end);
-        copies += last_trim(rig)->copied_ms > 0;
-    }
-    const int hours = 1 + (int)((sim_now_ns(site->world) - begun_ns) / NS_PER_SECOND);
-
-    assert_in_range(copies, 3, 4 * hours);
-    assert_true(copies < 20);
-}
-
-/* Returns just after a periodic copy, so that the next one is most of an interval away. */
-static void await_periodic_copy(struct rig *rig, const char *topic)
-{
-    const int64_t newest_ms = listed(rig, topic).copies[0].written_ms;
-
-    produce(rig, 0, 1, 0);
-    for (int i = 0; listed(rig, topic).copies[0].written_ms == newest_ms; i++) {
-        assert_true(i < 1000);
-        sim_run_for(rig->scene.world, 10 * NS_PER_MS);
-    }
-}
-
-static void trim_with_copy(struct rig *rig, int64_t before)
-{
-    produce(rig, 0, 1, 0);
-    delete_records(rig, before);
-    assert_true(last_trim(rig)->copied_ms > 0);
-}
-
-static void the_copy_before_a_trim_is_listed_with_the_retained_ones(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = &site->old;
-
-    create_topic(rig, "orders", COPIED);
-    configure(rig, CONFIG_TOPIC, "orders", RETENTION, "86400000");
-    grow(rig, 100, 1);
-    await_periodic_copy(rig, "orders"); /* the list may have been behind */
-    const struct copy_list before = listed(rig, "orders");
-
-    trim_with_copy(rig, 1);
-    sim_run_for(site->world, 200 * NS_PER_MS);
-    const struct copy_list after = listed(rig, "orders");
-
-    assert_int_equal(after.copies[0].written_ms, last_trim(rig)->copied_ms);
-    assert_int_equal(after.copies[1].written_ms, before.copies[0].written_ms);
-    assert_int_equal(after.oldest_ms, before.oldest_ms);
-}
-
-static void trims_do_not_displace_the_last_periodic_copy(void **state)
-{
-    struct site *site = *state;
-    struct rig *rig = &site->old;
-
-    create_topic(rig, "orders", COPIED);
-    grow(rig, 2, 5);
-    await_periodic_copy(rig, "orders");
-    const size_t periodic = manifests(site, "orders");
-
-    for (int64_t before = 1; before <= 3; before++) {
-        trim_with_copy(rig, before);
-    }
-    assert_int_equal(manifests(site, "orders"), periodic + 3);
-    grow(rig, 2, 1);
-    assert_in_range(manifests(site, "orders"), 2, 3);
-}
-
-/* Each of them postpones the periodic copy. */
 static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
 {
     struct site *site = *state;
@@ -259,25 +197,38 @@ static void the_copies_of_frequent_manual_trims_are_pruned(void **state)
         empty_manually(rig);
         sim_run_for(site->world, 300 * NS_PER_MS);
     }
-    assert_in_range(manifests(site, "orders"), 4, 15);
+    assert_in_range(manifests(site, "orders"), 2, 15);
 }
 
 static void an_emptying_can_be_undone_while_its_backup_is_retained(void **state)
 {
     struct site *site = *state;
     struct rig *rig = &site->old;
-    struct tier_copy copy;
 
     create_topic(rig, "orders", COPIED);
     configure(rig, CONFIG_TOPIC, "orders", RETENTION, "24000");
     grow(rig, 2, 5);
     empty_manually(rig);
     sim_run_for(site->world, 23 * NS_PER_SECOND);
-    assert_true(stored_bytes(site, "orders", STORE_KIND_DATA) > 0);
-    assert_true(copy_list_choose((struct copy_list[]){listed(rig, "orders")}, last_trim(rig)->copied_ms + 1, &copy));
-    assert_int_equal(copy.records, 10);
+    restore_removal(rig, "orders", 0, "old");
+    expect_log(rig, "old", 3, 0, 10);
     sim_run_for(site->world, 60 * NS_PER_SECOND);
     assert_int_equal(stored_bytes(site, "orders", STORE_KIND_DATA), 0);
+}
+
+static void a_removal_is_listed_however_many_backups_follow_it(void **state)
+{
+    struct rig *rig = &((struct site *)*state)->old;
+
+    create_topic(rig, "orders", COPIED);
+    configure(rig, CONFIG_TOPIC, "orders", RETENTION, "86400000");
+    for (int i = 0; i < 2 * COPY_LIST_MAX; i++) {
+        produce(rig, 0, 3, 0);
+        empty_manually(rig);
+        sim_run_for(rig->scene.world, 1300 * NS_PER_MS);
+    }
+    restore_removal(rig, "orders", (2 * COPY_LIST_MAX) - 2, "old");
+    expect_log(rig, "old", 3, 3, 6);
 }
 
 static void records_after_an_emptying_are_copied_in_time(void **state)
@@ -303,10 +254,9 @@ int main(void)
         TEST(a_clock_that_jumps_removes_no_copy),
         TEST(a_restore_keeps_its_copy_and_outlasts_a_mistyped_retention),
         TEST(an_old_client_deletes_a_tiered_topic_with_a_lag),
-        TEST(a_store_that_is_down_or_full_only_delays_deletions),
-        TEST(routine_trims_cause_few_copies),
-        TEST(the_copy_before_a_trim_is_listed_with_the_retained_ones),
-        TEST(trims_do_not_displace_the_last_periodic_copy),
+        TEST(a_tiered_topic_is_not_deleted_while_a_transaction_holds_records_back),
+        TEST(a_store_that_is_down_or_full_delays_no_trim_and_fails_a_deletion),
+        TEST(a_removal_is_listed_however_many_backups_follow_it),
         TEST(the_copies_of_frequent_manual_trims_are_pruned),
         TEST(an_emptying_can_be_undone_while_its_backup_is_retained),
         TEST(records_after_an_emptying_are_copied_in_time),

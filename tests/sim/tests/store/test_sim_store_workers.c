@@ -81,21 +81,13 @@ static void a_backup_makes_five_requests_however_many_are_retained(void **state)
     assert_true(listed(rig, "orders").count >= 24);
 }
 
-/* It prunes nothing, so it needs no second listing. */
-static void the_backup_before_a_removal_makes_four_requests(void **state)
-{
-    struct rig *rig = orders_with_backups(*state, 3);
-
-    assert_int_equal(requests_after_a_record(*state, empty_manually), 4);
-    assert_null(last_trim(rig)->backup_gap.data);
-}
-
 static void earlier_backups_that_have_lost_an_object_are_no_longer_listed(void **state)
 {
     struct site *site = *state;
     struct rig *rig = orders_with_backups(site, 3);
 
     empty_manually(rig);
+    sim_run_for(site->world, SETTLE_NS);
     (void)back_up_a_record(site);
     (void)back_up_a_record(site);
     const int32_t count = listed(rig, "orders").count;
@@ -103,17 +95,24 @@ static void earlier_backups_that_have_lost_an_object_are_no_longer_listed(void *
     remove_object(site, STORE_KIND_DATA, 1); /* the second and the third backup have it */
     (void)back_up_a_record(site);
     assert_int_equal(listed(rig, "orders").count, count + 1 - 2);
+    assert_true(reports(rig, "backup_damaged", "an object of a backup of orders-0 "));
 }
 
-static void an_earlier_backup_that_has_lost_its_manifest_is_no_longer_listed(void **state)
+static void a_lost_manifest_is_reported_across_restarts_until_a_repair(void **state)
 {
     struct site *site = *state;
     struct rig *rig = orders_with_backups(site, 4);
     const int32_t count = listed(rig, "orders").count;
 
     remove_object(site, STORE_KIND_MANIFEST, 1);
+    restart_nodes(rig); /* so that only the metadata remembers it */
     (void)back_up_a_record(site);
-    assert_int_equal(listed(rig, "orders").count, count + 1 - 1);
+    assert_in_range(listed(rig, "orders").count, count, count + 1);
+    restart_nodes(rig);
+    assert_true(reports(rig, "backup_damaged", "an object of a backup of orders-0 "));
+    send_change(rig, tier_change_of(TIER_REPAIR, UUID_ZERO));
+    (void)back_up_a_record(site);
+    assert_false(reports(rig, "backup_damaged", ""));
 }
 
 static void a_download_fetches_a_small_object_in_one_request(void **state)
@@ -142,6 +141,7 @@ static void an_object_stays_as_long_as_the_last_backup_that_has_it(void **state)
     (void)back_up_a_record(site);
     (void)back_up_a_record(site);
     empty_manually(rig);
+    sim_run_for(site->world, SETTLE_NS);
     sim_run_for(site->world, 1800 * NS_PER_SECOND);
     (void)back_up_a_record(site);
     sim_run_for(site->world, 2400 * NS_PER_SECOND);
@@ -274,9 +274,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_backup_makes_five_requests_however_many_are_retained),
-        TEST(the_backup_before_a_removal_makes_four_requests),
         TEST(earlier_backups_that_have_lost_an_object_are_no_longer_listed),
-        TEST(an_earlier_backup_that_has_lost_its_manifest_is_no_longer_listed),
+        TEST(a_lost_manifest_is_reported_across_restarts_until_a_repair),
         TEST(a_download_fetches_a_small_object_in_one_request),
         TEST(an_object_stays_as_long_as_the_last_backup_that_has_it),
         TEST(periodic_backups_use_the_workers_and_let_no_job_wait),

@@ -1,4 +1,4 @@
-// When a topic was last backed up, and its earlier backups.
+// When a topic was last backed up, its removals and its earlier backups.
 import { useState } from "preact/hooks";
 import { send } from "../../api/client";
 import type { Schema } from "../../api/types";
@@ -13,18 +13,24 @@ import { type Column, Table } from "../../ui/table";
 
 type Backup = Schema<"TopicBackup">;
 type Copy = Backup["copies"][number];
+type Removal = Backup["removals"][number];
+type Source = { removal: string } | { before_ms: number };
 
-export const restoreCommand = (topic: string, beforeMs: number) =>
-    `millrace topic restore ${topic} --before ${new Date(beforeMs).toISOString()} --as ${topic}-old`;
+export function restoreCommand(topic: string, source: Source): string {
+    const what =
+        "removal" in source ? `--removal ${source.removal}` : `--before ${new Date(source.before_ms).toISOString()}`;
+    return `millrace topic restore ${topic} ${what} --as ${topic}-old`;
+}
 
 export function LastBackup({ backup: { backed_up_ms } }: { backup: Backup }) {
     return <Figure label="Last backup">{backed_up_ms === null ? "none yet" : recentTime(backed_up_ms)}</Figure>;
 }
 
-function Restore({ topic, copy, onClose }: { topic: string; copy: Copy } & Closable) {
+/** `what` names the messages that the new topic gets. */
+function Restore({ topic, source, what, onClose }: { topic: string; source: Source; what: string } & Closable) {
     const [warning, setWarning] = useState<string>();
     const restore = async (value: FormValue) => {
-        const body = { name: value("name") || `${topic}-old`, before_ms: copy.before_ms };
+        const body = { name: value("name") || `${topic}-old`, ...source };
         const done = await send("post", "/topics/{topic}/restore", { path: { topic }, body });
         if (done.warning) return void setWarning(done.warning);
         navigate(topicHref(body.name));
@@ -32,14 +38,10 @@ function Restore({ topic, copy, onClose }: { topic: string; copy: Copy } & Closa
     };
     return (
         <FormDialog title={`Restore ${topic}`} verb="Restore" disabled={!!warning} action={restore} onClose={onClose}>
-            <p>
-                A new topic gets the {plural(copy.records, "message")}
-                {copy.bytes !== null && ` (${bytes(copy.bytes)})`} of the backup of {dateTime(copy.before_ms)}. Its
-                retention is unlimited, and the original does not change.
-            </p>
+            <p>A new topic gets {what}. Its retention is unlimited, and the original does not change.</p>
             <Field label="Name" name="name" placeholder={`${topic}-old`} maxLength={249} />
             <p>
-                The same as a command: <code>{restoreCommand(topic, copy.before_ms)}</code>
+                The same as a command: <code>{restoreCommand(topic, source)}</code>
             </p>
             {warning && <Notice tone="warn">{warning}</Notice>}
         </FormDialog>
@@ -49,33 +51,83 @@ function Restore({ topic, copy, onClose }: { topic: string; copy: Copy } & Closa
 /** The last time that a date can show. */
 const LAST_TIME = 8.64e15;
 
-const keptUntil = ({ kept_ms }: Copy) =>
-    kept_ms === null ? "It is the newest" : kept_ms > LAST_TIME ? "No limit" : dateTime(kept_ms);
+const until = (ms: number) => (ms > LAST_TIME ? "No limit" : dateTime(ms));
+
+function copyText({ records, bytes: size, before_ms }: Copy): string {
+    const content = `${plural(records, "offset")}${size === null ? "" : ` (${bytes(size)})`}`;
+    return `the ${content} of the backup of ${dateTime(before_ms)}`;
+}
+
+function removalText({ name, offsets, lost_offsets }: Removal): string {
+    const lost = lost_offsets > 0 ? `, but not the ${count(lost_offsets)} that are lost` : "";
+    return `the ${plural(offsets, "offset")} of ${name}${lost}`;
+}
+
+function Removals({ topic, removals }: { topic: string; removals: Removal[] }) {
+    const columns: Column<Removal>[] = [
+        { title: "Removal", cell: (removal) => removal.name },
+        { title: "Time", cell: (removal) => dateTime(removal.time_ms) },
+        { title: "Partitions", kind: "number", cell: (removal) => count(removal.partitions) },
+        { title: "Offsets", kind: "number", cell: (removal) => count(removal.offsets) },
+        { title: "Lost", kind: "number", cell: (removal) => count(removal.lost_offsets) },
+        { title: "Kept until", cell: ({ kept_ms }) => (kept_ms === null ? "It awaits its backup" : until(kept_ms)) },
+        {
+            title: "Actions",
+            kind: "actions",
+            cell: (removal) =>
+                removal.offsets > 0 && (
+                    <Action label="Restore" of={removal.name}>
+                        {(close) => (
+                            <Restore
+                                topic={topic}
+                                source={{ removal: removal.name }}
+                                what={removalText(removal)}
+                                onClose={close}
+                            />
+                        )}
+                    </Action>
+                ),
+        },
+    ];
+    return (
+        <div class="card">
+            <Table label="Removals" columns={columns} rows={removals} rowKey={(removal) => removal.name} />
+        </div>
+    );
+}
 
 export function Backups({ topic, backup }: { topic: string; backup: Backup }) {
     const columns: Column<Copy>[] = [
         { title: "Time", cell: (copy) => dateTime(copy.before_ms) },
         { title: "Partitions", kind: "number", cell: (copy) => count(copy.partitions) },
-        { title: "Messages", kind: "number", cell: (copy) => count(copy.records), hint: "Counted in offsets" },
+        { title: "Offsets", kind: "number", cell: (copy) => count(copy.records) },
         { title: "Size", kind: "number", cell: (copy) => known(copy.bytes, bytes) },
-        { title: "Kept until", cell: keptUntil },
+        { title: "Kept until", cell: ({ kept_ms }) => (kept_ms === null ? "It is the newest" : until(kept_ms)) },
         {
             title: "Actions",
             kind: "actions",
             cell: (copy) => (
                 <Action label="Restore" of={dateTime(copy.before_ms)}>
-                    {(close) => <Restore topic={topic} copy={copy} onClose={close} />}
+                    {(close) => (
+                        <Restore
+                            topic={topic}
+                            source={{ before_ms: copy.before_ms }}
+                            what={copyText(copy)}
+                            onClose={close}
+                        />
+                    )}
                 </Action>
             ),
         },
     ];
-    if (backup.oldest_ms === null) return <p>The topic has no backup yet.</p>;
+    if (backup.oldest_ms === null && backup.removals.length === 0) return <p>The topic has no backup yet.</p>;
     return (
         <>
+            {backup.removals.length > 0 && <Removals topic={topic} removals={backup.removals} />}
             <div class="card">
                 <Table label="Backups" columns={columns} rows={backup.copies} rowKey={(copy) => copy.before_ms} />
             </div>
-            {backup.has_more && <p>Older backups reach back to {dateTime(backup.oldest_ms)}.</p>}
+            {backup.has_more && <p>Older backups reach back to {known(backup.oldest_ms, dateTime)}.</p>}
         </>
     );
 }

@@ -67,7 +67,7 @@ function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
 }
 
 function undoText({ undelete_ms, upload_problem }: Detail): string {
-    const gap = upload_problem ? " Its uploads are behind, so the newest messages may be lost." : "";
+    const gap = upload_problem ? " Its uploads are behind, so the deletion may fail." : "";
     return `It can be undeleted for ${durationMs(undelete_ms ?? 0)}.${gap}`;
 }
 
@@ -106,8 +106,8 @@ function EmptyTopic({ detail: { topic, deletion_warning, backup }, onClose }: { 
     const empty = async () => {
         const done = await send("delete", "/topics/{topic}/messages", { path: { topic: topic.name } });
         const undo = known(
-            done.restore_before_ms,
-            (ms) => ` To get the messages back: ${restoreCommand(topic.name, ms)}`,
+            done.removal,
+            (removal) => ` To get the messages back: ${restoreCommand(topic.name, { removal })}`,
         );
         navigate(topicHref(topic.name), true);
         return report(`Emptied topic ${topic.name}.${undo ?? ""}`, done.backup_gap);
@@ -115,9 +115,8 @@ function EmptyTopic({ detail: { topic, deletion_warning, backup }, onClose }: { 
     return (
         <Confirm verb="Empty topic" name={topic.name} typed action={empty} onClose={onClose}>
             This deletes all messages, also those that a group has not read yet.{" "}
-            {backup ? "They are backed up first, and can be restored as a new topic." : "It cannot be undone."} The
-            topic keeps its settings, and its offsets continue.{" "}
-            {deletion_warning && <strong>{deletion_warning}</strong>}
+            {backup ? "They can be restored as a new topic." : "It cannot be undone."} The topic keeps its settings, and
+            its offsets continue. {deletion_warning && <strong>{deletion_warning}</strong>}
         </Confirm>
     );
 }
