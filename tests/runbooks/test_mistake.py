@@ -6,7 +6,7 @@ from ledger import PARTITIONS, PLAIN, TRANSACTIONAL
 from runbook import Runbook
 from workload import create_topics
 
-EXAMPLE_TIME = '2027-01-03T14:05:07.124Z'
+EXAMPLE_REMOVAL = 'empty-20270103T140507.124Z'
 
 
 def end_offsets(site):
@@ -31,10 +31,10 @@ def test_mistake(network, workload):
     page = Runbook('mistake')
     page.values = {'orders': PLAIN, 'payments': TRANSACTIONAL}
     page.follow('Signs', wait=True)
-    copies = page.follow('2.')
-    good = re.search(rf'(?m)^(\S+Z) +{PARTITIONS} +{count} ', copies)
-    assert good, f'no copy has all {count} records:\n{copies}'
-    page.values[EXAMPLE_TIME] = good[1]
+    removals = page.follow('2.')
+    first = re.search(rf'(?m)^(empty-\S+) +{PARTITIONS} +{count} ', removals)
+    assert first, f'no removal has all {count} records:\n{removals}'
+    page.values[EXAMPLE_REMOVAL] = first[1]
     page.follow('3.', '4.', 'A deleted topic', 'Check')
     page.expect_all_followed()
 
