@@ -1,6 +1,8 @@
 """The events. Each takes the team, uses only the manual's commands, and ends with all servers started and the
 applications on the primary. `Team.verify` runs after each."""
+import contextlib
 import itertools
+import json
 import secrets
 import shutil
 
@@ -8,7 +10,7 @@ from cluster import await_equal, wait_until
 from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, TIERED, TOPICS, TRANSACTIONAL
 from machines import cut_power, kill, stop
 from mirror_pair import Side
-from mistakes import MISTAKES
+from mistakes import MISTAKES, deleted_topic, emptied_topic, mistyped_retention
 from ports import free_port
 from processes import BIN
 from secured_site import SecuredSite
@@ -177,13 +179,21 @@ def trims(team):
     ledger.starts |= starts
 
 
-def mistakes(team):
-    """During a rolling restart, each mistake of the runbook is made and undone, and nobody is paged."""
+@contextlib.contextmanager
+def accepted_overtakings(team):
+    """A mistake may delete records that the standby has yet to mirror."""
     def overtakings():
         return sum(len(node.says(f'event=mirror_overtaken topic={TRANSACTIONAL} ')) for node in team.standby.nodes)
 
     before = overtakings()
-    with team.prometheus.no_page():
+    yield
+    if overtakings() > before:
+        team.accept_mirror_loss()
+
+
+def mistakes(team):
+    """During a rolling restart, each mistake of the runbook is made and undone, and nobody is paged."""
+    with accepted_overtakings(team), team.prometheus.no_page():
         for machine, mistake in zip(itertools.cycle(team.shuffled(team.primary.machines)), team.shuffled(MISTAKES)):
             for server in machine.servers:
                 stop(server)
@@ -192,8 +202,25 @@ def mistakes(team):
                 server.start()
             undo()
             team.primary.await_healthy()
-    if overtakings() > before:  # a mistake has deleted records that the standby had yet to mirror
-        team.accept_mirror_loss()
+
+
+def mistakes_without_store(team):
+    """The store is down during two mistakes, and returns only after every server has restarted."""
+    def is_in_sync(output):
+        return all(len(partition['isr']) == len(partition['replicas'])
+                   for topic in json.loads(output)['topics'] for partition in topic['partitions'])
+
+    with accepted_overtakings(team):
+        with team.store.stopped():
+            undos = [deleted_topic(team), team.chance.choice([emptied_topic, mistyped_retention])(team)]
+            for server in team.shuffled(team.primary.servers):
+                stop(server)
+                team.workload.progress()
+                server.start()
+                team.primary.run_until_done('topic', 'describe', *TOPICS, '-o', 'json', accepts=is_in_sync)
+        for undo in reversed(undos):
+            undo()
+        team.primary.await_healthy()
 
 
 def store_key(team):
@@ -336,8 +363,8 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, hung_disk, slow_disk, trims, mistakes, new_topics, idle_applications, store_key,
-                new_credentials, failover]
+                full_disk, hung_disk, slow_disk, trims, mistakes, mistakes_without_store, new_topics,
+                idle_applications, store_key, new_credentials, failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

@@ -23,24 +23,37 @@ def start_offsets(site):
     return [partition['start_offset'] for partition in describe(site)['partitions']]
 
 
-def expect_restored(team, words, is_lost):
-    """Restores the transactional topic. It must have the committed records for which `is_lost(partition, record)`."""
-    workload = team.workload
-    workload.progress()  # the transaction that was open during the mistake has ended
-    with workload.lock:
-        lost = [[one for one in workload.ledger.records[TRANSACTIONAL, number] if is_lost(number, one)]
-                for number in range(PARTITIONS)]
-    team.primary.run(*words)
-    read = workload.read(team.primary, [[RESTORED, number, ones[-1].offset + 1] for number, ones in enumerate(lost)])
-    for number in range(PARTITIONS):
-        records = read[RESTORED, number]
-        expect(f'records that {RESTORED}-{number} lacks', set(), set(lost[number]) - set(records))
-        expect('aborted records', set(), workload.ledger.aborted & {one.stamp for one in records})
+def removals(site):
+    return [removal['name'] for removal in describe(site)['backup']['removals']]
+
+
+def restore(team, words):
+    """Returns the committed records of each partition that the command restores from the transactional topic."""
+    done = team.primary.attempt(*words, seconds=90)  # the store may only just have returned
+    expect(f'the exit code after {done.stderr}', 0, done.returncode)
+    partitions = team.primary.json('topic', 'describe', RESTORED, '--offsets')['topics'][0]['partitions']
+    read = team.workload.read(team.primary, [[RESTORED, one['partition'], one['end_offset']] for one in partitions])
     # The standby has mirrored the restored topic too, and keeps it until somebody deletes it there.
     await_equal('the mirror of the restored topic', True, lambda: RESTORED in team.standby.topics())
     for site in team.sites:
         site.run('topic', 'delete', RESTORED, '--purge', '--yes')
     team.standby.run('mirror', 'add', 'primary', RESTORED)
+    return [read[RESTORED, number] for number in range(PARTITIONS)]
+
+
+def expect_restored(team, commands, starts):
+    """Together the commands must restore each committed record below `starts` once."""
+    workload = team.workload
+    workload.progress()  # the transaction that was open during the mistake has ended
+    with workload.lock:
+        lost = [{one for one in workload.ledger.records[TRANSACTIONAL, number] if one.offset < starts[number]}
+                for number in range(PARTITIONS)]
+    restored = [restore(team, words) for words in commands]
+    for number in range(PARTITIONS):
+        records = [record for one in restored for record in one[number]]
+        expect(f'records that {RESTORED}-{number} lacks', set(), lost[number] - set(records))
+        expect('records that are restored twice', len(set(records)), len(records))
+        expect('aborted records', set(), workload.ledger.aborted & {one.stamp for one in records})
 
 
 def forget_until_now(team):
@@ -55,7 +68,7 @@ def emptied_topic(team):
     starts = start_offsets(team.primary)
 
     def undo():
-        expect_restored(team, words, lambda number, record: record.offset < starts[number])
+        expect_restored(team, [words], starts)
         forget_until_now(team)
     return undo
 
@@ -63,17 +76,18 @@ def emptied_topic(team):
 def mistyped_retention(team):
     with team.workload.lock:  # after an earlier mistake, the log begins with records that the ledger has forgotten
         firsts = [team.workload.ledger.records[TRANSACTIONAL, number][0].offset for number in range(PARTITIONS)]
-    primary, made = team.primary, time.monotonic_ns()
+    primary = team.primary
+    earlier = set(removals(primary))
     primary.run('topic', 'set', TRANSACTIONAL, 'retention.ms=7', '--yes')
     wait_until('the loss', HANG_SECONDS,
                lambda: all(start > first for start, first in zip(start_offsets(primary), firsts, strict=True)))
     starts = start_offsets(primary)
 
     def undo():
-        ended_ms = int(time.time() * 1000)  # RECORDS is no guide, because an earlier mistake may have just lowered it
         primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms', '--yes')
-        expect_restored(team, ('topic', 'restore', TRANSACTIONAL, '--before', ended_ms, '--as', RESTORED),
-                        lambda number, record: record.offset < starts[number] and record.stamp < made)
+        team.workload.progress()
+        expect_restored(team, [('topic', 'restore', TRANSACTIONAL, '--removal', name, '--as', RESTORED)
+                               for name in reversed(removals(primary)) if name not in earlier], starts)
         await_equal('the retention of the standby', False,
                     lambda: 'retention.ms' in team.standby.run('config', 'get', 'topic', TRANSACTIONAL))
         forget_until_now(team)
@@ -86,9 +100,11 @@ def deleted_topic(team):
     primary.run('topic', 'create', name, '-p', 1, '-r', 2, '--config=remote.backup.enable=true',
                 '--config=min.insync.replicas=1')  # a later mistake may keep one of its replicas down for long
     await_equal('the mirror', True, lambda: name in standby.topics())
-    primary.run('topic', 'delete', name, '--yes')
+    deleted = primary.attempt('topic', 'delete', name, '--yes', seconds=40).returncode == 0
 
     def undo():
+        if not deleted:  # the store was down, so the topic is still there
+            primary.run_until_done('topic', 'delete', name, '--yes')
         standby.await_healthy(accepts=lambda output: name in output)  # a notice
         primary.run('topic', 'undelete', name)
         primary.run('produce', name, input=name)
