@@ -7,8 +7,6 @@
 
 #include <inttypes.h>
 
-#define EXPORTS_SHOWN 10
-
 static void json_cuts(struct json_writer *json, const struct mirror_task_result_topics *topic)
 {
     json_begin_object(json);
@@ -61,37 +59,6 @@ static int64_t show_reversal(struct mirror_run *run, const struct mirror_task_re
     return loss;
 }
 
-/* The nodes keep a discarded tail. Records before the other cluster's log start are trimmed, as on any mirror. */
-static void note_exports(const struct mirror_task_result *plan)
-{
-    int32_t count = 0;
-    bool has_tail = false;
-
-    for (int32_t i = 0; i < plan->topics_count; i++) {
-        const struct mirror_task_result_topics *topic = &plan->topics[i];
-
-        for (int32_t j = 0; j < topic->cuts_count; j++) {
-            const struct mirror_partition *cut = &topic->cuts[j];
-
-            has_tail |= cut->cut_offset >= 0 && cut->cut_end > cut->cut_offset;
-            if (cut->lost_records > 0 && count == 0) {
-                cli_note("only this cluster and its backups have the oldest records; export them first:");
-            }
-            if (cut->lost_records > 0 && count++ < EXPORTS_SHOWN) {
-                cli_note("  millrace consume %.*s -p %d --from %" PRId64 " --exit --json > %.*s-%d.json",
-                         STRING_ARGS(topic->name), j, cut->start_offset, STRING_ARGS(topic->name), j);
-            }
-        }
-    }
-    if (count > EXPORTS_SHOWN) {
-        cli_note("  and likewise for %d more partitions", count - EXPORTS_SHOWN);
-    }
-    if (has_tail) {
-        cli_note("the newest records are kept: millrace topic describe lists them as a removal if the topic is backed "
-                 "up, and otherwise the nodes set them aside for millrace log export");
-    }
-}
-
 static bool confirm_reversal(const struct mirror_run *run, int32_t count, int64_t loss)
 {
     if (loss > 0) {
@@ -127,7 +94,8 @@ static bool reverse_topics(struct mirror_run *run, const struct mirror_task_resu
         return false;
     }
     if (loss > 0) {
-        note_exports(plan);
+        cli_note("the discarded records are kept: millrace topic describe lists them as a removal if the topic is "
+                 "backed up, and otherwise the nodes set them aside for millrace log export");
     }
     if (!mirror_validate(run, "reverse", changes, count)) {
         return false;

@@ -294,8 +294,7 @@ int64_t mirror_cuts_loss(const struct mirror_partition *cuts, int32_t count)
         const struct mirror_partition *cut = &cuts[i];
         const bool has_tail = cut->cut_offset >= 0 && cut->cut_end > cut->cut_offset;
 
-        if (__builtin_add_overflow(loss, has_tail ? cut->cut_end - cut->cut_offset : 0, &loss) ||
-            __builtin_add_overflow(loss, cut->lost_records > 0 ? cut->lost_records : 0, &loss)) {
+        if (__builtin_add_overflow(loss, has_tail ? cut->cut_end - cut->cut_offset : 0, &loss)) {
             return INT64_MAX;
         }
     }

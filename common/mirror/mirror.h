@@ -224,8 +224,7 @@ struct mirror_change mirror_topic_change(enum mirror_operation operation, const 
 /* The MIRROR_REVERSE for one topic of a plan, without `force`. */
 struct mirror_change mirror_reverse_change(struct string link, const struct mirror_task_result *plan,
                                            const struct mirror_task_result_topics *topic);
-/* The number of offsets that these cuts discard: from cut_offset to cut_end, and `lost_records` from start_offset on,
- * which lie before the new source's start and may never have been copied. */
+/* The number of offsets that these cuts discard, from cut_offset to cut_end. */
 int64_t mirror_cuts_loss(const struct mirror_partition *cuts, int32_t count);
 
 #endif

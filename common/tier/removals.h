@@ -8,6 +8,7 @@
 #ifndef TIER_REMOVALS_H
 #define TIER_REMOVALS_H
 
+#include "common/base/arena.h"
 #include "common/metadata/image.h"
 #include "common/metadata/topic_partition.h"
 

@@ -47,7 +47,7 @@ bool copy_target_is_awaited(const struct copy_target *target, const struct shard
     const struct copy_extent *last = &target->extent;
 
     return target->deletion > target->request ||
-           copy_removals_covered_end(shard, partition, true) > last->covered_end ||
+           copy_removals_covered_end(shard, partition, !partition->hidden.blocks_mirror) > last->covered_end ||
            (last->policy != partition->topic->policy &&
             tier_copy_list(shard->image, target->key).policy != partition->topic->policy) ||
            (partition_has_doomed_tail(partition) && last->cut_epoch == 0);
@@ -58,10 +58,14 @@ static enum tail_backup tail_backup_of(const struct copy_target *target, const s
                                        const struct partition *partition)
 {
     const uint64_t idle_ns = env_now_ns(shard->env) - (target->finished ? target->ended_ns : target->whole_ns);
+    const bool doomed = partition_has_doomed_tail(partition);
     struct removal listed;
 
+    if (!doomed && partition_start_is_uncommitted(partition)) {
+        return TAIL_AWAITS_BACKUP;
+    }
     for (size_t i = 0; tier_removal_at(shard->image, target->key, REMOVALS_LISTED, i, &listed); i++) {
-        if (listed.cut_epoch == partition->role.mirror.cut_epoch && !listed.gone) {
+        if (doomed && listed.cut_epoch == partition->role.mirror.cut_epoch && !listed.gone) {
             return listed.end >= partition_log_end_offset(partition->log) ? TAIL_BACKED_UP : TAIL_WITHOUT_BACKUP;
         }
     }
@@ -98,7 +102,7 @@ struct backup_cover backups_cover(struct backups *backups, const struct partitio
             copy_target_queue(schedule, target);
         }
         copy_target_report(schedule, target, partition);
-        if (partition_has_doomed_tail(partition)) {
+        if (partition_has_doomed_tail(partition) || partition->hidden.blocks_mirror) {
             cover.tail = tail_backup_of(target, shard, partition);
         }
     }

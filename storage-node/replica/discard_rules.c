@@ -9,7 +9,7 @@ enum discard_action discard_decide(const struct discard_request *request)
     const int64_t from = int64_max(request->offset, request->start);
 
     ASSERT(request->start <= request->end && request->committed_end <= request->end);
-    if (request->ends_reversal && !request->meets_damage && request->tail != TAIL_BACKED_UP) {
+    if (request->needs_backup && !request->meets_damage && request->tail != TAIL_BACKED_UP) {
         return request->tail == TAIL_AWAITS_BACKUP ? DISCARD_WAIT : DISCARD_SET_ASIDE;
     }
     switch (request->reason) {

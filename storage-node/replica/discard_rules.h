@@ -13,7 +13,8 @@
  *   G5 recovery deletes a surplus segment only if the log had deleted or merged it, and sets any other aside
  *      (recovery_copies.c)
  *   G6 records of a backed-up topic that have not expired in the ordinary way stay in the files until a checked backup
- *      has them, unless a disk needs the room (replica_remove_before). A reversal sets them aside instead. */
+ *      has them, unless a disk needs the room (replica_remove_before). A mirror that must cut or empty its
+ *      log sets them aside if no backup can be made. */
 #ifndef REPLICA_DISCARD_RULES_H
 #define REPLICA_DISCARD_RULES_H
 
@@ -46,7 +47,7 @@ enum replica_standing {
     STANDING_LOST,      /* an earlier loss is still recorded */
 };
 
-/* Of the records that a reversal discards. */
+/* Of the records that a mirror's leader discards. */
 enum tail_backup {
     TAIL_WITHOUT_BACKUP,
     TAIL_AWAITS_BACKUP,
@@ -62,7 +63,7 @@ struct discard_request {
     /* The records below may be committed: the high watermark, or more if a leader may have lacked records since. */
     int64_t committed_end;
     bool meets_damage; /* the truncation would have to read damaged records */
-    bool ends_reversal; /* the leader discards the tail that a reversal has given up, which followers then do too */
+    bool needs_backup; /* a mirror's leader discards records that its source lacks, which followers then do too */
     enum tail_backup tail;
 };
 

@@ -209,6 +209,7 @@ struct partition {
         uint64_t since_ns; /* since when the log has hidden records; 0: since before this process led */
         int32_t leader_epoch;
         enum removal_cause cause;
+        bool blocks_mirror; /* the mirror must empty its log, and waits for the backup of the hidden records */
     } hidden;
     struct partition_tail { /* partition_tail.c */
         int64_t opened_end; /* the log end offset when this process first opened the log */

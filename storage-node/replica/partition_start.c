@@ -99,6 +99,7 @@ void partition_hide_before(struct partition *partition, int64_t offset, enum rem
     ASSERT(partition_remote(partition) == NULL && offset > start && offset <= partition->high_watermark);
     if (!partition_hides_records(partition)) {
         hidden->since_ns = env_now_ns(partition->host->env);
+        hidden->blocks_mirror = false;
     }
     /* The controllers learn of an uncommitted removal together with this one, so ordinary expiry takes on its cause. */
     if (!continues || cause != REMOVAL_EXPIRY) {

@@ -2,6 +2,7 @@
 #include "controller/state/mirror/mirror_decision.h"
 
 #include "common/base/ids.h"
+#include "common/base/integers.h"
 
 /* Leaves room for the jumps of later restores. */
 #define OWN_EPOCH_MAX (INT32_MAX - 200 * MIRROR_PROMOTION_EPOCH_JUMP)
@@ -345,6 +346,7 @@ bool mirror_decide_reverse(struct mirror_decision *step)
             partition.stop == MIRROR_STOP_UNCONFIRMED_CUT) {
             clear_stop(&partition);
         }
+        partition.start_offset = int64_min(change->cuts[i].start_offset, change->cuts[i].cut_offset);
         partition.cut_offset = change->cuts[i].cut_offset;
         partition.cut_end = change->cuts[i].cut_end;
         mirror_partition_store(decision->records, decision->image, topic->name, &partition);

@@ -102,8 +102,8 @@ struct string agent_why_undrained(const struct mirror_topic_view *topic, struct 
 
 /* --- reversal --- */
 
-/* The offset below which a promoted partition lacks records of its former source, and may never have had them. A
- * reversal deletes those there, because a mirror's start follows its source's. */
+/* The offset below which a promoted partition lacks records of its former source, and may never have had them. The
+ * former source keeps those after a reversal. */
 int64_t agent_uncopied_below(const struct mirror_topic *topic, const struct mirror_partition_view *partition);
 
 #endif

@@ -97,7 +97,7 @@ static void plan_topic(struct round *round, const struct mirror_topic_view *thei
         mirror_partition_init(&row->cuts[i]);
         row->cuts[i].index = i;
         row->cuts[i].cut_offset = theirs->partitions[i].live.own_offset;
-        row->cuts[i].start_offset = agent_uncopied_below(theirs->stored, &theirs->partitions[i]); /* for measure_head */
+        row->cuts[i].start_offset = agent_uncopied_below(theirs->stored, &theirs->partitions[i]);
         row->cuts[i].cut_end = theirs->partitions[i].live.start_offset; /* for note_other_start */
         round->query.partitions[round->query.count++] = (struct partition_offsets){.topic = name, .partition = i};
     }
@@ -140,31 +140,17 @@ static void plan_topics(struct round *round)
     round_query(round, true);
 }
 
-/* Counts the records from `start` on that the other cluster may never have had, and that precede the cut. */
-static void measure_head(struct round *round, struct string topic, struct mirror_partition *cut, int64_t start)
-{
-    const int64_t end = cut->start_offset < cut->cut_offset ? cut->start_offset : cut->cut_offset;
-
-    cut->start_offset = start;
-    if (end > start) {
-        cut->lost_records = end - start;
-        findings_add(&round->findings, FINDING_NOTICE, "head_discarded", topic,
-                     "its oldest records are discarded, because the other cluster's logs start after them; they were "
-                     "left out by --from, or may not have been mirrored before the failover");
-    }
-}
-
 /* A log cannot grow at its start, and a mirror's start follows its source's. Neither counts as a loss, because the same
  * retention also leaves two clusters with different starts, as their segments differ. */
-static void note_other_start(struct round *round, struct string topic, int64_t their_start,
+static void note_other_start(struct round *round, struct string topic, int64_t their_start, int64_t start,
                              const struct mirror_partition *cut)
 {
-    if (their_start >= 0 && their_start < int64_min(cut->start_offset, cut->cut_offset)) {
+    if (their_start >= 0 && int64_max(their_start, cut->start_offset) < int64_min(start, cut->cut_offset)) {
         findings_add(&round->findings, FINDING_NOTICE, "head_missing", topic,
                      "the other cluster still has old records that were deleted here; they do not come back, and a "
                      "later reversal deletes them there; to keep them, delete the topic here and run millrace mirror "
                      "add");
-    } else if (cut->start_offset + cut->lost_records < int64_min(their_start, cut->cut_offset)) {
+    } else if (their_start > cut->start_offset && start < int64_min(their_start, cut->cut_offset)) {
         findings_add(&round->findings, FINDING_NOTICE, "head_follows", topic,
                      "its oldest records are deleted, because the other cluster has deleted them; export them first if "
                      "you still need them");
@@ -213,8 +199,7 @@ static void measure_cuts(struct round *round)
             } else if (end->start < 0 || end->end < 0) {
                 row->refusal = STRING("a partition has no leader here; try again");
             } else {
-                measure_head(round, row->name, cut, end->start);
-                note_other_start(round, row->name, their_start, cut);
+                note_other_start(round, row->name, their_start, end->start, cut);
                 note_recopy(round, row->name, cut);
             }
         }

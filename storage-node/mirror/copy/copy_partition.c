@@ -362,7 +362,10 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
                                     .restart = plan->action == COPY_RESTART,
                                     .purged_end = plan->purged_end,
                                     .purged_epoch = log->leader_epoch,
-                                    .recopy_epoch = log->leader_epoch};
+                                    .recopy_epoch = log->leader_epoch,
+                                    .drops_head = plan->action == COPY_RESTART && log->start < log->end &&
+                                                  log->start < copy->rules.config.partition.start_offset &&
+                                                  copy_rules_keeps_head(&copy->rules)};
     const bool overtaken = cut.restart && cut.offset > log->end && log->end > 0;
     /* Including an upload that is in flight. A new leader's high watermark may be below the remote end. */
     const int64_t uploaded_end = log->high_watermark > log->remote_end ? log->high_watermark : log->remote_end;
@@ -371,6 +374,10 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
         !copy_delete_before(partition, uploaded_end)) {
         return;
     }
+    if (overtaken && replica_backup_cover(partition).enabled) {
+        copy_follow_start(copy, log->high_watermark);
+    }
+    partition->hidden.blocks_mirror = cut.restart && partition_hides_records(partition);
     const enum discard_action action = replica_discard_action(partition, &cut);
 
     if (action == DISCARD_WAIT) {

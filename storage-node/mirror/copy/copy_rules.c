@@ -191,6 +191,13 @@ static int64_t wanted_start(const struct copy_rules *rules)
     return int64_max(rules->source.start, rules->config.partition.start_offset);
 }
 
+bool copy_rules_keeps_head(const struct copy_rules *rules)
+{
+    const struct mirror_partition *stored = &rules->config.partition;
+
+    return stored->cut_offset >= 0 && rules->source.start <= stored->start_offset;
+}
+
 /* Whether the log has a last batch that the source should have too. */
 static bool can_verify(const struct copy_rules *rules, const struct copy_log *log)
 {
@@ -357,7 +364,7 @@ static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_lo
     case COPY_EPOCH_PENDING:
         break;
     case COPY_VERIFIED:
-        plan.start = int64_min(wanted_start(rules), log->high_watermark);
+        plan.start = copy_rules_keeps_head(rules) ? 0 : int64_min(wanted_start(rules), log->high_watermark);
         break;
     }
     plan.offset = fetch_offset(rules, log);

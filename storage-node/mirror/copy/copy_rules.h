@@ -185,6 +185,9 @@ struct copy_plan {
 
 /* Call after every event and every change of the log. */
 struct copy_plan copy_rules_plan(struct copy_rules *rules, const struct copy_log *log, struct copy_time time);
+/* Whether the log keeps its records below the source's log start offset. After a reversal it may have some that the
+ * source has never had. They stay until the source deletes later ones. */
+bool copy_rules_keeps_head(const struct copy_rules *rules);
 /* `header` has no records if compaction has removed the batch. */
 void copy_rules_last_batch(struct copy_rules *rules, const struct batch_header *header);
 void copy_rules_cut(struct copy_rules *rules);

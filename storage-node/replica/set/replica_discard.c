@@ -42,13 +42,14 @@ enum discard_action replica_discard_action(const struct partition *partition, co
 {
     const enum replica_standing standing =
         role_is_electable(&partition->role, partition->host->node_id) ? STANDING_ELECTABLE : STANDING_OUTSIDE;
-    const bool ends_reversal =
-        cut->reason != DISCARD_NOTHING && partition->role.leader && partition_has_doomed_tail(partition);
+    const bool needs_backup =
+        cut->reason != DISCARD_NOTHING && partition->role.leader &&
+        (partition_has_doomed_tail(partition) || (cut->restart && partition_hides_records(partition)));
 
     ASSERT(partition->state == PARTITION_ONLINE);
     return discard_decide(&(struct discard_request){
-        .ends_reversal = ends_reversal,
-        .tail = ends_reversal ? replica_backup_cover(partition).tail : TAIL_WITHOUT_BACKUP,
+        .needs_backup = needs_backup || cut->drops_head,
+        .tail = needs_backup && !cut->drops_head ? replica_backup_cover(partition).tail : TAIL_WITHOUT_BACKUP,
         .reason = cut->reason,
         .offset = cut->offset,
         .standing = partition->role.lost ? STANDING_LOST : standing,

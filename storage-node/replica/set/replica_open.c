@@ -418,7 +418,7 @@ static void replica_job_report_aside(struct replica_job *job)
         replica_set_report_aside(job->set, job->aside.path,
                                  job->cut.reason == DISCARD_DIVERGED
                                      ? "they may be committed, and the leader does not have them"
-                                     : "a reversal has discarded them, and no backup has them");
+                                     : "a mirror has discarded them, and no backup has them");
         memory_free(job->aside.path);
     } else if (job->aside.path != NULL && job->aside.put_back) {
         replica_set_report_aside(job->set, job->aside.path, "they were put back after the log gave up their offsets");
@@ -773,14 +773,17 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
     if (cut->copy == NULL) {
         replica_move_again(partition);
     }
+    /* A reversal may also empty the log, in order to copy a compacted one again. */
+    const int64_t unique_offset =
+        partition_has_doomed_tail(partition) && !cut->drops_head ? partition->role.mirror.cut_offset : 0;
+
     /* A log that is opened again may turn out shorter. That is a loss, as it is at a start. */
     job = replica_job_take_log(partition,
                                (struct replica_options){.known_end = partition_kept_end(partition), .kept = true});
     partition_log_detach(log);
     job->log = log;
     job->action = action;
-    /* A reversal may also empty the log, in order to copy a compacted one again. */
-    job->aside_offset = cut->reason == DISCARD_DIVERGED ? cut->offset : partition->role.mirror.cut_offset;
+    job->aside_offset = cut->reason == DISCARD_DIVERGED ? cut->offset : unique_offset;
     job->source_epoch = partition->role.leader_epoch;
     job->cut = *cut;
     job->cut.producers = BYTES_NULL;

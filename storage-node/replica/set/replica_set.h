@@ -42,7 +42,7 @@ struct backup_cover {
     bool watched;    /* its retention or compaction has changed lately, so what they remove needs a backup */
     bool needs_room; /* the disk of one of its replicas cannot wait for that */
     int64_t end;     /* a backup from after that change has the records below this offset */
-    enum tail_backup tail; /* for a leader with partition_has_doomed_tail */
+    enum tail_backup tail; /* for a leader: of its doomed tail, or else of hidden records that block its mirror */
 };
 
 struct replica_set_options {
@@ -235,6 +235,7 @@ struct replica_cut {
     int64_t purged_end; /* with `restart`: inherited from the leader of `purged_epoch` (replica_purge.h); 0: none */
     int32_t purged_epoch;
     int32_t recopy_epoch; /* inherited with purged_end */
+    bool drops_head;      /* with `restart`: the mirror's source has never had the log's first records */
     /* For the log to adopt or recall (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
     bool reindex;          /* with DISCARD_NOTHING: rebuilding the log's damaged indexes is enough */

@@ -250,6 +250,89 @@ def a_reversal_names_old_records_that_it_deletes(stack):
     expect('such notices', 1, notices.count('oldest records'))
 
 
+def reverse_with_stranded_records(stack, *options):
+    """Returns the first cluster, and its records from after the failover, which it has discarded."""
+    first, second = Site(stack).up(*options), Site(stack).up()
+    first.run('topic create orders -p 1')
+    first.fill('orders', 0, 10)
+    second.link('old', first.port)
+    second.run('mirror add old orders')
+    second.await_copy(first, 'orders')
+    second.run('mirror failover old --yes')
+    first.fill('orders', 10, 3)
+    stranded = first.records('orders')[10:]
+    second.fill('orders', 100, 6)
+    first.link('back', second.port)
+    first.run('mirror reverse back --yes')
+    first.await_copy(second, 'orders')
+    return first, stranded
+
+
+def restored_removal(site, cause):
+    def listed():
+        removals = site.result('topic describe orders')['topics'][0]['backup']['removals']
+        return [removal['name'] for removal in removals if removal['name'].startswith(cause)]
+
+    site.run(f'topic restore orders --removal {wait_until("the removal", HANG_SECONDS, listed)[0]} --as undone')
+    return site.records('undone')
+
+
+def a_reversal_without_a_store_sets_records_aside(stack):
+    first, _ = reverse_with_stranded_records(stack)
+    directories = {str(path.parent) for path in first.home.rglob('*-tail-stray')}
+    exported = [json.loads(line) for line in first.run('log export ' + ' '.join(directories)).stdout.splitlines()]
+    expect('the exported records', [('orders', number, str(number)) for number in range(10, 13)],
+           [(record['topic'], record['offset'], record['payload']) for record in exported])
+
+
+def a_reversal_with_a_store_is_a_removal(stack):
+    first, stranded = reverse_with_stranded_records(stack, '--tiered')
+    expect('the restored records', stranded, restored_removal(first, 'reversal'))
+    expect('directories with records that were set aside', [], list(first.home.rglob('*-tail-stray')))
+
+
+def an_overtaken_mirror_backs_up_its_records(stack):
+    source, target = Site(stack).up(), Site(stack).up('--tiered')
+    source.run('topic create orders -p 1')
+    source.fill('orders', 0, 10)
+    target.link('old', source.port)
+    target.run('mirror add old orders')
+    target.await_copy(source, 'orders')
+    target.run('store backup')
+    source.fill('orders', 10, 5)
+    target.await_copy(source, 'orders')
+    mirrored = target.records('orders')
+    target.run('dev kill node 1')
+    source.fill('orders', 15, 5)
+    source.run('topic trim orders --before end --yes')
+    source.fill('orders', 20, 1)
+    target.run('dev restart node 1')
+    target.await_copy(source, 'orders')
+    expect('the restored records', mirrored, restored_removal(target, 'source'))
+
+
+def a_reversal_keeps_old_records_that_were_never_mirrored(stack):
+    first, second = Site(stack).up(), Site(stack).up()
+    first.run('topic create orders -p 1')
+    side_of(first).write('orders', [str(number) for number in range(9)], timestamp=hours_ago(2))
+    first.fill('orders', 9, 1)
+    first.link('back', second.port)
+    second.link('old', first.port)
+    second.run('mirror add old orders --from 1h')
+    for number in (10, 12):
+        first.fill('orders', number, 1)
+        second.run('mirror promote old')
+        first.run('mirror reverse back')
+        second.fill('orders', number + 1, 1)
+        first.run('mirror promote back')
+        second.run('mirror reverse old')
+        expect('records', [number + 2, number - 7], [len(site.records('orders')) for site in (first, second)])
+    second.run('mirror promote old')
+    first.run('mirror reverse back')
+    second.run('topic trim orders --before 11 --yes')
+    first.await_copy(second, 'orders')
+
+
 def a_rebuilt_primary_is_followed(stack):
     lost, standby = mirrored_pair(stack, 'orders')
     lost.run('dev down')
@@ -271,6 +354,8 @@ TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_
          writers_keep_retrying_after_a_promotion_has_timed_out, a_failback_discards_uploaded_records,
          a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed,
          backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back,
+         a_reversal_without_a_store_sets_records_aside, a_reversal_with_a_store_is_a_removal,
+         an_overtaken_mirror_backs_up_its_records, a_reversal_keeps_old_records_that_were_never_mirrored,
          a_reversal_names_old_records_that_it_deletes, a_failback_restores_what_discarded_records_have_replaced)
 
 

@@ -5,6 +5,7 @@
  *     M15 each in-sync replica has the log of the source's leader, as far as compaction allows a comparison, and starts
  *         no earlier; or the partition is stopped. So a source that has diverged must stop the copy
  *     M16 a stopped partition keeps its records, unless an unclean election that it allows loses them
+ *     M27 a reversal keeps the records that `--from` has left out (promise 10), so that log does start earlier
  *     M22 `offsets --to-source` gives the source the offset of a group that has moved to the mirror */
 #include "common/metadata/acls.h"
 #include "common/metadata/restore.h"
@@ -60,9 +61,15 @@ static const char *partition_lack(const struct pair *pair, const char *name, int
     const uint64_t mask = raised ? UINT32_MAX : UINT64_MAX;
 
     start = partition_start_offset(mirror);
+    const bool keeps_head = pair_mirror(pair) == 0 && strcmp(name, DATED_TOPIC) == 0 && index == 0 &&
+                            partition_start_offset(source) == pair->dated_offset;
+
+    if (keeps_head && start >= pair->dated_offset) {
+        return "M27: a reversal keeps the records that were never mirrored";
+    }
     /* A restore pauses the deletion of records. */
     if (mirror->high_watermark != source->high_watermark ||
-        (start < partition_start_offset(source) && image_restored_offset(peek_image(cluster)) < 0) ||
+        (start < partition_start_offset(source) && !keeps_head && image_restored_offset(peek_image(cluster)) < 0) ||
         source->high_watermark != partition_log_end_offset(source->log)) {
         return "M15: a partition has the source's start and end";
     }
