@@ -209,7 +209,7 @@ struct partition {
         uint64_t since_ns; /* since when the log has hidden records; 0: since before this process led */
         int32_t leader_epoch;
         enum removal_cause cause;
-        bool blocks_mirror; /* the mirror must empty its log, and waits for the backup of the hidden records */
+        bool blocks_mirror; /* see partition_hasten_backup */
     } hidden;
     struct partition_tail { /* partition_tail.c */
         int64_t opened_end; /* the log end offset when this process first opened the log */
@@ -317,6 +317,8 @@ static inline bool partition_hides_records(const struct partition *partition)
 int64_t partition_apply_log_start(struct partition *partition);
 /* Leading: moves partition_start_offset up to `offset`, at most the high watermark, and keeps the files. */
 void partition_hide_before(struct partition *partition, int64_t offset, enum removal_cause cause, int64_t time_ms);
+/* Leading: the mirror must empty its log, so its hidden records cannot wait for the periodic backup. */
+void partition_hasten_backup(struct partition *partition);
 /* Whether the metadata lacks `partition->hidden`. */
 bool partition_start_is_uncommitted(const struct partition *partition);
 /* The last stable offset (KIP-98): below it every transaction is decided, and the decision committed. It lies between

@@ -90,6 +90,11 @@ bool partition_start_is_uncommitted(const struct partition *partition)
     return partition->hidden.end > partition_committed_start(partition);
 }
 
+void partition_hasten_backup(struct partition *partition)
+{
+    partition->hidden.blocks_mirror = partition_hides_records(partition);
+}
+
 void partition_hide_before(struct partition *partition, int64_t offset, enum removal_cause cause, int64_t time_ms)
 {
     struct partition_hidden *hidden = &partition->hidden;

@@ -10,6 +10,7 @@ import topics
 import wire
 from cluster import wait_until
 from processes import BIN, Cluster
+from stores import Folder
 from suite import HANG_SECONDS, Failure, Skip, expect
 from trap_support import EARLIEST, LATEST, NONE
 
@@ -381,7 +382,40 @@ def a_full_mirror_follows_the_start_of_its_source(suite, nodes):
             disk.unmount()
 
 
+def a_full_disk_recovers_without_the_store(suite, removal):
+    """The store is away, so the removed records cannot wait for their backup."""
+    def millrace(line, check=True):
+        return subprocess.run([os.path.join(BIN, 'millrace'), *line.split(), '-b', cluster.bootstrap], check=check,
+                              capture_output=True, text=True, timeout=HANG_SECONDS)
+
+    name = removal.split()[1]
+    disk = SmallDisk(suite, f'backed-up-disk-{name}')
+    store = Folder(suite.directory)
+    cluster = Cluster(suite, f'backed-up-{name}', controller_settings=store.settings, settings={
+        'log.dirs': os.path.join(disk.path, 'data'), 'log.segment.bytes': 1 << 20, **store.settings})
+    try:
+        cluster.start()
+        millrace('topic create clicks orders -p 1')
+        clicks, orders = Writer(cluster, 'clicks'), Writer(cluster, 'orders')
+        expect('errors', [NONE, NONE], [clicks.produce(0), orders.produce(0)])
+        wait_until('the store', HANG_SECONDS, lambda: millrace('store backup', False).returncode == 0)
+        with store.stopped():
+            fill_by_producing(clicks, 0)
+            fill_by_producing(orders, 0)
+            millrace(removal)
+            wait_until('the room', HANG_SECONDS, lambda: disk.free() > DISK_MIB << 19)
+            by_itself(orders, 0, 'the other topic')
+            orders.check(0)
+            wait_until('the notice', HANG_SECONDS, lambda: 'without_backup' in millrace('status -o json', False).stdout)
+    finally:
+        cluster.stop()
+        disk.unmount()
+
+
 def run(suite):
+    for removal in ('topic trim clicks --before end --yes', 'topic delete clicks --yes'):
+        suite.test(f'a full disk recovers by {removal.split()[1]} while the store is down',
+                   a_full_disk_recovers_without_the_store, suite, removal)
     for nodes, role in ((1, 'leader'), (2, 'follower')):
         suite.test(f'a mirror with a full {role} deletes what its source has deleted',
                    a_full_mirror_follows_the_start_of_its_source, suite, nodes)

@@ -377,7 +377,9 @@ static void copy_cut(struct copy *copy, const struct copy_plan *plan, const stru
     if (overtaken && replica_backup_cover(partition).enabled) {
         copy_follow_start(copy, log->high_watermark);
     }
-    partition->hidden.blocks_mirror = cut.restart && partition_hides_records(partition);
+    if (cut.restart) {
+        partition_hasten_backup(partition);
+    }
     const enum discard_action action = replica_discard_action(partition, &cut);
 
     if (action == DISCARD_WAIT) {
