@@ -45,9 +45,10 @@ bool copy_target_is_awaited(const struct copy_target *target, const struct shard
                             const struct partition *partition)
 {
     const struct copy_extent *last = &target->extent;
+    const bool urgent_only = !partition_hidden(partition)->blocks_mirror;
 
     return target->deletion > target->request ||
-           copy_removals_covered_end(shard, partition, !partition->hidden.blocks_mirror) > last->covered_end ||
+           copy_removals_covered_end(shard, partition, urgent_only) > last->covered_end ||
            (last->policy != partition->topic->policy &&
             tier_copy_list(shard->image, target->key).policy != partition->topic->policy) ||
            (partition_has_doomed_tail(partition) && last->cut_epoch == 0);
@@ -102,7 +103,7 @@ struct backup_cover backups_cover(struct backups *backups, const struct partitio
             copy_target_queue(schedule, target);
         }
         copy_target_report(schedule, target, partition);
-        if (partition_has_doomed_tail(partition) || partition->hidden.blocks_mirror) {
+        if (partition_has_doomed_tail(partition) || partition_hidden(partition)->blocks_mirror) {
             cover.tail = tail_backup_of(target, shard, partition);
         }
     }

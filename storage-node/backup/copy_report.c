@@ -57,7 +57,7 @@ void copy_target_report(const struct copy_schedule *schedule, struct copy_target
 {
     const struct shard *shard = schedule->backups->shard;
     const struct copy_list *list = target->list;
-    const struct partition_hidden *hidden = &partition->hidden;
+    const struct partition_hidden *hidden = partition_hidden(partition);
     struct tier_backup_report report = {.topic_id = target->key.topic_id,
                                         .partition_index = target->key.index,
                                         .leader_epoch = target->leader_epoch,

@@ -319,7 +319,11 @@ int64_t partition_apply_log_start(struct partition *partition);
 void partition_hide_before(struct partition *partition, int64_t offset, enum removal_cause cause, int64_t time_ms);
 /* Leading: the mirror must empty its log, so its hidden records cannot wait for the periodic backup. */
 void partition_hasten_backup(struct partition *partition);
-/* Whether the metadata lacks `partition->hidden`. */
+static inline const struct partition_hidden *partition_hidden(const struct partition *partition)
+{
+    return &partition->hidden;
+}
+/* Whether the metadata lacks that removal. */
 bool partition_start_is_uncommitted(const struct partition *partition);
 /* The last stable offset (KIP-98): below it every transaction is decided, and the decision committed. It lies between
  * the log start offset and the high watermark. */

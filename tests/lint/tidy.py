@@ -221,7 +221,7 @@ GLOBALS_ALLOWED = {"common/trace/trace.c", "common/base/memory.c", "common/base/
 REPLICA = "storage-node/replica"
 PARTITION_PARTS = {"opening": "set/replica_open.c", "progress": "partition.c", "waits": "partition_wait.c",
                    "handover": "partition_handover.c", "purge": "replica_purge.c", "writes": "set/replica_writes.c",
-                   "repair": "set/replica_repair.c", "tail": "partition_tail.c"}
+                   "repair": "set/replica_repair.c", "tail": "partition_tail.c", "hidden": "partition_start.c"}
 PARTITION_WRITERS = {
     **PARTITION_PARTS,
     **dict.fromkeys(("role", "followers", "high_watermark", "elected_ns", "bytes_appended", "bytes_readable",

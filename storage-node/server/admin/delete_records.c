@@ -106,7 +106,7 @@ static int16_t deletion_apply(const struct rpc_request *request, struct deletion
 static void deletion_propose(const struct shard *shard, struct scatter *scatter, struct deletion *deletion,
                              const struct partition *partition)
 {
-    const struct partition_hidden *hidden = &partition->hidden;
+    const struct partition_hidden *hidden = partition_hidden(partition);
     struct log_start_change *change = &deletion->change;
     char name[REMOVAL_NAME_MAX];
     struct log_start committed;
