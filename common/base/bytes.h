@@ -71,6 +71,12 @@ static inline bool string_starts_with(struct string text, struct string prefix)
     return text.size >= prefix.size && (prefix.size == 0 || memcmp(text.data, prefix.data, prefix.size) == 0);
 }
 
+static inline bool string_ends_with(struct string text, struct string suffix)
+{
+    return text.size >= suffix.size &&
+           (suffix.size == 0 || memcmp(text.data + text.size - suffix.size, suffix.data, suffix.size) == 0);
+}
+
 /* Byte order of names: <0, 0, >0 as memcmp, shorter first. */
 static inline int string_compare(struct string a, struct string b)
 {

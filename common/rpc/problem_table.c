@@ -226,7 +226,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
     [PROBLEM_RECORDS_SET_ASIDE] = {
         "records_set_aside", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
         "Records that may have been acknowledged are not served, and were set aside.",
-        "read them with millrace log dump --records, then remove their directory",
+        "save them with millrace log export, then remove their directory",
         "replication.md#records-that-were-set-aside"},
     [PROBLEM_TOPIC_BREAKS_POLICY] = {
         "topic_breaks_policy", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
@@ -363,7 +363,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "backup.md#repairing-the-store"},
     [PROBLEM_REMOVED_WITHOUT_BACKUP] = {
         "removed_without_backup", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, 0,
-        "A disk needed the room, so removed records were deleted before a backup had them.",
+        "Removed records were deleted before their backup: a disk needed the room, or backups were turned off.",
         "restore an earlier backup if you need them; millrace store repair ends this notice",
         "backup.md#undoing-a-removal"},
     [PROBLEM_STORE_BACKUP_FAILED] = {

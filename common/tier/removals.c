@@ -127,7 +127,7 @@ size_t tier_removals_of(const struct image *image, struct removal_scope scope, s
         next_of[part->partition] = at + 1;
     }
     for (size_t i = 0; i < count; i++) {
-        if (all[i].kept_ms < 0 || all[i].kept_ms >= scope.now_ms) {
+        if ((all[i].kept_ms < 0 || all[i].kept_ms >= scope.now_ms) && all[i].records + all[i].lost > 0) {
             all[kept++] = all[i];
         }
     }

@@ -43,6 +43,7 @@ struct removal {
     int64_t listed_ms; /* when it was no longer held; 0: it is */
     int64_t backup_ms; /* listed: when its backup was written */
     bool gone;         /* listed: the store lacks a part of that backup at present */
+    bool damaged;      /* listed: a restore could not read it, so it stays `gone` */
     int64_t bytes;     /* listed: an estimate */
     int32_t cut_epoch; /* of a reversal: see struct mirror_role */
 };

@@ -290,6 +290,7 @@ static struct removal removal_of(struct string value)
     removal.bytes = take_number(&value);
     removal.cut_epoch = (int32_t)take_number(&value);
     removal.gone = take_number(&value) != 0;
+    removal.damaged = take_number(&value) != 0;
     return removal;
 }
 
@@ -693,10 +694,10 @@ static struct string removal_text(const struct removal *removal, struct arena *a
 {
     return arena_format(arena,
                         "%d %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d %" PRId64 " %" PRId64 " %" PRId64
-                        " %" PRId32 " %d",
+                        " %" PRId32 " %d %d",
                         (int)removal->cause, removal->time_ms, removal->start, removal->end, removal->lost,
                         removal->urgent, removal->listed_ms, removal->backup_ms, removal->bytes, removal->cut_epoch,
-                        removal->gone);
+                        removal->gone, removal->damaged);
 }
 
 void tier_removal_store(struct record_list *records, const struct image *image, struct topic_partition partition,

@@ -8,6 +8,7 @@
 #include "common/tier/stored.h"
 #include "common/trace/trace.h"
 #include "controller/state/tier/final_backup.h"
+#include "controller/state/tier/removal_table.h"
 
 /* The partitions whose choices are committed together. */
 #define LOOKUPS_AT_ONCE THRESHOLD("store.lookups_at_once", (size_t)64, 1, 2)
@@ -239,6 +240,20 @@ static struct chosen_copy describe_choice(const struct whole_copy *copy, int64_t
     return chosen;
 }
 
+/* An older backup may have all records of a removal whose own backup is damaged. */
+static void note_lost_removal(const struct decision *decision, const struct found_copy *found)
+{
+    const struct manifest *manifest = &found->copy.manifest;
+    const struct topic_partition original = {tier_restore_source(decision->image, found->partition.topic_id).topic_id,
+                                             found->partition.index};
+    struct removal removal;
+
+    if (tier_restored_removal(decision->image, found->partition, &removal) &&
+        manifest->end_offset - manifest->start_offset < removal.end - removal.start) {
+        removal_table_note_damage(decision, original, removal);
+    }
+}
+
 static void lookup_record(const struct decision *decision, const struct found_copy *found)
 {
     const struct manifest *manifest = &found->copy.manifest;
@@ -269,6 +284,7 @@ static void lookup_record(const struct decision *decision, const struct found_co
 
     if (passed_over) {
         final_backup_note_damage(decision, found->partition);
+        note_lost_removal(decision, found);
     }
     tier_download_store(decision->records, decision->image, found->partition, &download, &chosen);
     trace_info("copy_chosen", T_UUID("topic_id", found->partition.topic_id), T_INT("partition", found->partition.index),

@@ -11,6 +11,8 @@
 
 /* A deletion gives open transactions so long to end. Those of Kafka Streams take a tenth of a second. */
 #define TRANSACTION_WAIT_MS 2000
+/* For so long, a repeated deletion relies on the backup of an earlier attempt. */
+#define CHECK_LASTS_NS (300 * NS_PER_SECOND)
 /* After so long a changed policy counts as intended, and what it removes is ordinary expiry. */
 #define POLICY_WATCH_MS THRESHOLD("backup.policy_watch_ms", INT64_C(3600000), 5000, 60000)
 
@@ -91,6 +93,7 @@ struct backup_cover backups_cover(struct backups *backups, const struct partitio
         .enabled = true,
         .watched = changed || (list.policy_ms != 0 && !has_passed(shard, list.policy_ms, POLICY_WATCH_MS)),
         .end = changed ? 0 : list.end_offset,
+        .interval_ms = (int64_t)(backups->schedules[1].interval_ns / NS_PER_MS),
         .needs_room = backups->needs_room(shard, partition),
         .tail = TAIL_AWAITS_BACKUP};
 
@@ -103,11 +106,26 @@ struct backup_cover backups_cover(struct backups *backups, const struct partitio
             copy_target_queue(schedule, target);
         }
         copy_target_report(schedule, target, partition);
+        /* A backup from before a reversal has other records after the cut. */
+        if (partition->role.mirror.cut_epoch > 0) {
+            const int64_t since_cut = target->listed.cut_epoch == 0 ? target->listed.end : 0;
+
+            cover.end = int64_min(cover.end, int64_max(since_cut, partition->role.mirror.cut_offset));
+        }
         if (partition_has_doomed_tail(partition) || partition_hidden(partition)->blocks_mirror) {
             cover.tail = tail_backup_of(target, shard, partition);
         }
     }
     return cover;
+}
+
+/* A deletion that has run out of time is repeated. It would never succeed if each attempt checked every partition. */
+static bool was_checked_for_deletion(const struct copy_target *target, const struct shard *shard,
+                                     const struct partition *partition)
+{
+    return target->finished && !target->running && target->deletion > 0 && target->request >= target->deletion &&
+           target->extent.end == partition->high_watermark &&
+           env_now_ns(shard->env) - target->ended_ns < CHECK_LASTS_NS;
 }
 
 static struct backup_progress back_up_for_deletion(struct backups *backups, const struct partition *partition,
@@ -120,6 +138,9 @@ static struct backup_progress back_up_for_deletion(struct backups *backups, cons
     /* The store's newest backup has more than the log, and an undelete is the way to get it back. */
     if (target->loss_ns > 0 || copy_awaits_recopy(partition)) {
         return (struct backup_progress){.stored = true, .held_back = true};
+    }
+    if (!open && was_checked_for_deletion(target, backups->shard, partition)) {
+        return (struct backup_progress){.stored = true};
     }
     if (!open || has_passed(backups->shard, request.requested_ms, TRANSACTION_WAIT_MS)) {
         target->deletion = request.offset;

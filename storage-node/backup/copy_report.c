@@ -52,6 +52,23 @@ void copy_target_note_loss(const struct copy_schedule *schedule, struct copy_tar
     target_report_now(schedule, target);
 }
 
+/* Whether the log was cut within the held removals, before this leader has set a log start offset of its own. */
+static bool lacks_held_records(const struct shard *shard, const struct copy_target *target,
+                               const struct partition *partition)
+{
+    struct removal held = {0};
+
+    if (!partition->role.holds_removed || partition->role.log_start.leader_epoch >= partition->role.leader_epoch) {
+        return false;
+    }
+    for (size_t i = 0; tier_removal_at(shard->image, target->key, REMOVALS_HELD, i, &held); i++) {
+        if (held.end > partition_removed_end(partition)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void copy_target_report(const struct copy_schedule *schedule, struct copy_target *target,
                         const struct partition *partition)
 {
@@ -62,12 +79,14 @@ void copy_target_report(const struct copy_schedule *schedule, struct copy_target
                                         .partition_index = target->key.index,
                                         .leader_epoch = target->leader_epoch,
                                         .request = -1,
+                                        .was_cut = lacks_held_records(shard, target, partition),
                                         .local_start = partition_log_start_offset(partition->log)};
 
     target->found_damage = target->found_damage && tier_notice_of(shard->image, NOTICE_DAMAGED,
                                                                   string_of(partition->topic->name),
                                                                   partition->index).data == NULL;
     report.found_damage = target->found_damage;
+    report.removed_end = report.was_cut ? partition_removed_end(partition) : 0;
     if (partition_start_is_uncommitted(partition)) {
         report.log_start = hidden->end;
         report.removed_from = hidden->start;
@@ -81,13 +100,14 @@ void copy_target_report(const struct copy_schedule *schedule, struct copy_target
         report.copies = target->list->copies;
         report.copies_count = list->count;
         report.policy = list->policy;
+        report.first_policy = partition->topic->first_policy;
         report.end_offset = list->end_offset;
         report.covered_end = target->listed.covered_end;
         report.compacts = partition->topic->log.compact;
         report.cut_epoch = target->listed.cut_epoch;
         report.cut_offset = partition->role.mirror.cut_offset;
     }
-    if (report.request == 0 || report.found_damage || report.log_start > 0 ||
+    if (report.request == 0 || report.found_damage || report.log_start > 0 || report.was_cut ||
         (partition->role.holds_removed && (target->erase || partition->role.held_start < report.local_start))) {
         tier_send_backup_report(shard, &report);
     }

@@ -511,7 +511,7 @@ void node_report_strays(struct node *node, struct problems *problems)
     if (tails.count > 0) {
         problems_add(problems, PROBLEM_RECORDS_SET_ASIDE,
                      "records that may have been acknowledged are not served, and were set aside in %zu director%s, "
-                     "such as %s: read them with `millrace log dump --records DIRECTORY/*.log`, then remove it",
+                     "such as %s: save them with `millrace log export LOG-DIRECTORY`, then remove that one",
                      tails.count, tails.count == 1 ? "y" : "ies", tails.example);
     }
 }

@@ -48,6 +48,7 @@ struct topic_state {
     struct log_config log;      /* what its logs do, from the same values */
     uint32_t references;        /* partitions */
     int64_t policy;             /* a digest of the settings by which records are removed; never 0 */
+    int64_t first_policy;       /* when the loop opened the topic */
 };
 
 enum partition_state {
@@ -206,7 +207,7 @@ struct partition {
         int64_t start;        /* of what the controllers had yet to commit */
         int64_t end;          /* 0: there was none in this leader epoch */
         int64_t time_ms;
-        uint64_t since_ns; /* since when the log has hidden records; 0: since before this process led */
+        uint64_t shortage_ns; /* when the wait of partition_time_shortage began; 0: there is none */
         int32_t leader_epoch;
         enum removal_cause cause;
         bool blocks_mirror; /* see partition_hasten_backup */
@@ -317,6 +318,11 @@ static inline bool partition_hides_records(const struct partition *partition)
 int64_t partition_apply_log_start(struct partition *partition);
 /* Leading: moves partition_start_offset up to `offset`, at most the high watermark, and keeps the files. */
 void partition_hide_before(struct partition *partition, int64_t offset, enum removal_cause cause, int64_t time_ms);
+/* Leading: for how many nanoseconds a disk has needed the room of hidden records, without a backup releasing any. */
+uint64_t partition_time_shortage(struct partition *partition, bool needs_room);
+/* The end of the removed records that this log has or had. It is below the log start offset of the metadata if the log
+ * was cut since, as by an unclean election or a reversal: the later offsets then belong to other records. */
+int64_t partition_removed_end(const struct partition *partition);
 /* Leading: the mirror must empty its log, so its hidden records cannot wait for the periodic backup. */
 void partition_hasten_backup(struct partition *partition);
 static inline const struct partition_hidden *partition_hidden(const struct partition *partition)

@@ -36,6 +36,7 @@ int64_t partition_apply_log_start(struct partition *partition)
     struct partition_hidden *hidden = &partition->hidden;
     const bool same_epoch = hidden->leader_epoch == partition->role.leader_epoch;
 
+    hidden->shortage_ns = partition->role.leader ? hidden->shortage_ns : 0;
     hidden->end = same_epoch ? int64_min(hidden->end, partition_log_written_end(partition->log)) : 0;
     /* A mirror's log has its source's epochs, which may be later than that of the recorded start. */
     const int64_t recorded =
@@ -48,6 +49,7 @@ int64_t partition_apply_log_start(struct partition *partition)
         return 0;
     }
     if (deletable > local_start) {
+        hidden->shortage_ns = 0;
         /* The start moves even if the files cannot be deleted now, unless the log is offline. */
         (void)!partition_log_delete_before(partition->log, deletable, deletable);
     }
@@ -90,6 +92,24 @@ bool partition_start_is_uncommitted(const struct partition *partition)
     return partition->hidden.end > partition_committed_start(partition);
 }
 
+uint64_t partition_time_shortage(struct partition *partition, bool needs_room)
+{
+    const uint64_t now_ns = env_now_ns(partition->host->env);
+    struct partition_hidden *hidden = &partition->hidden;
+
+    if (!needs_room) {
+        hidden->shortage_ns = 0;
+        return 0;
+    }
+    hidden->shortage_ns = hidden->shortage_ns > 0 ? hidden->shortage_ns : now_ns;
+    return now_ns - hidden->shortage_ns;
+}
+
+int64_t partition_removed_end(const struct partition *partition)
+{
+    return int64_max(partition_recorded_start(partition), partition_log_start_offset(partition->log));
+}
+
 void partition_hasten_backup(struct partition *partition)
 {
     partition->hidden.blocks_mirror = partition_hides_records(partition);
@@ -103,7 +123,7 @@ void partition_hide_before(struct partition *partition, int64_t offset, enum rem
 
     ASSERT(partition_remote(partition) == NULL && offset > start && offset <= partition->high_watermark);
     if (!partition_hides_records(partition)) {
-        hidden->since_ns = env_now_ns(partition->host->env);
+        hidden->shortage_ns = 0;
         hidden->blocks_mirror = false;
     }
     /* The controllers learn of an uncommitted removal together with this one, so ordinary expiry takes on its cause. */

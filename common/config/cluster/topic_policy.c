@@ -176,15 +176,11 @@ static bool matches_as_queue(const struct topic_policy *policy, enum policy_patt
             policy_matches(policy, which, (struct string){name.data + prefix.size, name.size - prefix.size}));
 }
 
-static bool name_ends_with(struct string name, struct string end)
-{
-    return name.size >= end.size && memcmp(name.data + name.size - end.size, end.data, end.size) == 0;
-}
-
 /* Kafka Streams and queues delete such records themselves, and compaction keeps state. */
 static bool needs_own_retention(const struct policy_topic *topic, struct arena *scratch)
 {
-    return name_ends_with(topic->name, STRING("-repartition")) || name_ends_with(topic->name, STRING("-changelog")) ||
+    return string_ends_with(topic->name, STRING("-repartition")) ||
+           string_ends_with(topic->name, STRING("-changelog")) ||
            topic_config_policy_has(topic->config(topic->context, "cleanup.policy", scratch), "compact") ||
            string_is(topic->config(topic->context, "errors.deadletterqueue.group.enable", scratch), "true");
 }

@@ -103,7 +103,11 @@ static void note_copies(const struct decision *decision, struct topic_partition 
             copy_list_add(&list, copy);
         }
     }
-    list.policy_ms = before.policy != 0 && before.policy != list.policy ? decision->now_ms : before.policy_ms;
+    /* An undeleted topic may have come back with a mistaken retention. */
+    const bool undeleted = before.policy == 0 && tier_kept_copies_expiry(decision->image, partition.topic_id) >= 0;
+
+    list.policy_ms =
+        undeleted || removal_table_policy_changed(decision->image, report) ? decision->now_ms : before.policy_ms;
     list.oldest_ms = time_is_valid(report->oldest_ms) ? report->oldest_ms : list.oldest_ms;
     tier_copy_list_store(decision->records, decision->image, partition, &list, false);
 }

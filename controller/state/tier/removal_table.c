@@ -10,8 +10,7 @@
 
 #include <inttypes.h>
 
-/* A cause that has removed records within this time is routine, like the trims of Kafka Streams. Its next removal waits
- * for the periodic backup. */
+/* A cause that has removed records within this time is routine. Its next removal waits for the periodic backup. */
 #define ROUTINE_MS 3600000
 /* So that an undelete fits into one metadata batch. */
 #define INHERITED_PARTS_MAX 8000
@@ -74,37 +73,6 @@ static bool is_routine(const struct holding *holding, enum removal_cause cause)
     return false;
 }
 
-static void holding_move_start(struct holding *holding, const struct alter_partition_request_log_starts *wanted)
-{
-    const struct decision *decision = holding->decision;
-    const struct log_start present = image_log_start(decision->image, holding->partition);
-    /* A new epoch may lower the offset: its leader has applied the old one as far as its log reached. */
-    const int64_t committed = present.leader_epoch == wanted->leader_epoch ? present.offset : 0;
-    const enum removal_cause cause = (enum removal_cause)wanted->cause;
-    const bool manual = removal_is_manual(cause) && wanted->time_ms > 0;
-    struct removal *last = holding->count > 0 ? &holding->held[holding->count - 1] : NULL;
-    const struct removal next = {.cause = cause,
-                                 .time_ms = manual ? wanted->time_ms : decision->now_ms,
-                                 .start = int64_max(wanted->removed_from, committed),
-                                 .end = wanted->offset};
-
-    if (wanted->offset <= committed) {
-        return;
-    }
-    record_list_add_log_start(decision->records, decision->arena, holding->partition,
-                              (struct log_start){.offset = wanted->offset, .leader_epoch = wanted->leader_epoch});
-    if (wanted->cause <= REMOVAL_EXPIRY || wanted->cause > REMOVAL_SOURCE_TRIM || next.start >= next.end ||
-        !tier_was_used(decision->image, holding->partition.topic_id)) {
-        return;
-    }
-    if (last != NULL && last->cause == cause && last->end == next.start && (!manual || last->time_ms == next.time_ms)) {
-        last->end = next.end;
-    } else {
-        holding->held[holding->count] = next;
-        holding->held[holding->count++].urgent = manual || !is_routine(holding, cause);
-    }
-}
-
 /* Lists `removal`, with its offsets below `end`, as a part of the reported backup. */
 static void list_removal(const struct holding *holding, struct removal removal, int64_t end,
                          const struct tier_backup_report *report)
@@ -147,6 +115,60 @@ static void holding_give_up(struct holding *holding, struct removal *removal, in
     holding_advance(holding, removal, end);
     if (removal->start == removal->end) {
         list_removal(holding, *removal, end, NULL);
+    }
+}
+
+/* The leader's log was cut, and has other records from `offset` on. The cut has its own notice. */
+static void holding_clip(const struct holding *holding, int64_t offset)
+{
+    for (struct removal *removal = holding->held; removal < holding->held + holding->count; removal++) {
+        const int64_t end = int64_max(offset, removal->start);
+
+        if (end >= removal->end) {
+            continue;
+        }
+        removal->lost += removal->end - end;
+        removal->end = end;
+        if (removal->start == end) {
+            tier_removal_store(holding->decision->records, holding->decision->image, holding->partition, removal,
+                               false);
+            list_removal(holding, *removal, end, NULL);
+        }
+    }
+}
+
+static void holding_move_start(struct holding *holding, const struct alter_partition_request_log_starts *wanted)
+{
+    const struct decision *decision = holding->decision;
+    const struct log_start present = image_log_start(decision->image, holding->partition);
+    /* A new epoch may lower the offset: its leader has applied the old one as far as its log reached. */
+    const int64_t committed = present.leader_epoch == wanted->leader_epoch ? present.offset : 0;
+    const enum removal_cause cause = (enum removal_cause)wanted->cause;
+    const bool manual = removal_is_manual(cause) && wanted->time_ms > 0;
+    struct removal *last = holding->count > 0 ? &holding->held[holding->count - 1] : NULL;
+    const struct removal next = {.cause = cause,
+                                 .time_ms = manual ? wanted->time_ms : decision->now_ms,
+                                 .start = int64_max(wanted->removed_from, committed),
+                                 .end = wanted->offset};
+
+    if (wanted->offset <= committed) {
+        return;
+    }
+    record_list_add_log_start(decision->records, decision->arena, holding->partition,
+                              (struct log_start){.offset = wanted->offset, .leader_epoch = wanted->leader_epoch});
+    if (committed == 0 && (wanted->cause > REMOVAL_EXPIRY || wanted->removed_from > 0)) {
+        holding_clip(holding, wanted->removed_from);
+    }
+    if (wanted->cause <= REMOVAL_EXPIRY || wanted->cause > REMOVAL_SOURCE_TRIM || next.start >= next.end ||
+        !tier_was_used(decision->image, holding->partition.topic_id)) {
+        return;
+    }
+    if (last != NULL && last->cause == cause && last->start < last->end && last->end == next.start &&
+        (!manual || last->time_ms == next.time_ms)) {
+        last->end = next.end;
+    } else {
+        holding->held[holding->count] = next;
+        holding->held[holding->count++].urgent = manual || !is_routine(holding, cause);
     }
 }
 
@@ -202,23 +224,32 @@ static bool review_listed(const struct holding *holding, const struct tier_backu
             tier_removal_store(decision->records, decision->image, holding->partition, &listed, false);
             continue;
         }
-        listed.gone = listed.start < listed.end && backup_is_gone(holding, report, listed.backup_ms);
+        listed.gone =
+            listed.damaged || (listed.start < listed.end && backup_is_gone(holding, report, listed.backup_ms));
         tier_removal_store(decision->records, decision->image, holding->partition, &listed, true);
         has_reversal |= listed.cut_epoch == report->cut_epoch && !listed.gone;
     }
     return has_reversal;
 }
 
+bool removal_table_policy_changed(const struct image *image, const struct tier_backup_report *report)
+{
+    const struct topic_partition partition = {report->topic_id, report->partition_index};
+    const int64_t known = tier_copy_list(image, partition).policy;
+    const int64_t former = known != 0 ? known : report->first_policy;
+
+    return former != 0 && former != report->policy;
+}
+
 /* Compaction and a reversal wait for their backup, so their removals are listed at once. */
 static void list_awaited(const struct holding *holding, const struct tier_backup_report *report, bool has_reversal)
 {
     const struct decision *decision = holding->decision;
-    const int64_t policy = tier_copy_list(decision->image, holding->partition).policy;
     const int64_t start = int64_max(report->end_offset - report->copies->records,
                                     image_log_start(decision->image, holding->partition).offset);
     struct removal removal = {.cause = REMOVAL_COMPACTION, .time_ms = decision->now_ms, .start = start};
 
-    if (report->compacts && policy != 0 && policy != report->policy && start < report->end_offset) {
+    if (report->compacts && removal_table_policy_changed(decision->image, report) && start < report->end_offset) {
         list_removal(holding, removal, report->end_offset, report);
     }
     removal.cause = REMOVAL_REVERSAL;
@@ -245,20 +276,23 @@ void removal_table_note_report(const struct decision *decision, const struct top
     const bool has_backup = report->request == 0 && report->copies_count > 0 && report->copies->records >= 0 &&
                             report->end_offset >= report->copies->records;
 
+    /* A later log start offset of the same leader has clipped them already. */
+    if (report->was_cut && image_log_start(decision->image, holding.partition).leader_epoch < report->leader_epoch) {
+        holding_clip(&holding, report->removed_end);
+    }
     holding_move_start(&holding, &(struct alter_partition_request_log_starts){.leader_epoch = report->leader_epoch,
                                                                               .offset = report->log_start,
                                                                               .removed_from = report->removed_from,
                                                                               .cause = report->cause,
                                                                               .time_ms = report->time_ms});
     const bool has_reversal = report->request == 0 && review_listed(&holding, report);
+    const bool gets_backups = tier_backup_is_enabled(decision->image, topic_image_name(topic));
 
     for (size_t i = 0; i < holding.count; i++) {
-        if (!tier_backup_is_enabled(decision->image, topic_image_name(topic))) {
-            holding_advance(&holding, &holding.held[i], holding.held[i].end); /* it is no longer to be kept */
-        } else if (has_backup) {
+        if (has_backup) {
             holding_settle(&holding, &holding.held[i], report);
         }
-        holding_give_up(&holding, &holding.held[i], report->local_start);
+        holding_give_up(&holding, &holding.held[i], gets_backups ? report->local_start : INT64_MAX);
     }
     if (has_backup) {
         list_awaited(&holding, report, has_reversal);
@@ -293,6 +327,29 @@ void removal_table_hasten(const struct decision *decision, struct uuid topic_id,
     }
 }
 
+void removal_table_note_damage(const struct decision *decision, struct topic_partition original, struct removal removal)
+{
+    if (image_topic_by_id(decision->image, original.topic_id) != NULL) {
+        removal.damaged = removal.gone = true;
+        tier_removal_store(decision->records, decision->image, original, &removal, true);
+    }
+}
+
+/* The undeleted replicas have no hidden records. The last backup has those that waited for an open transaction. */
+static void list_with_last_backup(const struct decision *decision, struct topic_partition deleted,
+                                  struct removal *removal)
+{
+    const struct copy_list list = tier_copy_list(decision->image, deleted);
+    const int64_t offsets = removal->end - removal->start;
+    const bool has_start = list.own_count > 0 && list.end_offset - list.copies->records <= removal->start;
+
+    removal->end = has_start ? int64_max(removal->start, int64_min(removal->end, list.end_offset)) : removal->start;
+    removal->lost += offsets - (removal->end - removal->start);
+    removal->urgent = false;
+    removal->listed_ms = decision->now_ms;
+    removal->backup_ms = removal->start < removal->end ? list.copies->written_ms : decision->now_ms;
+}
+
 void removal_table_inherit(const struct decision *decision, struct removal_scope deleted, struct uuid topic_id)
 {
     const struct named_removal *named;
@@ -303,11 +360,8 @@ void removal_table_inherit(const struct decision *decision, struct removal_scope
         for (const struct removal_part *part = named[i].parts; part != NULL; part = part->next) {
             struct removal removal = part->removal;
 
-            /* The undeleted replicas have no hidden records. */
             if (removal.listed_ms == 0) {
-                removal.listed_ms = removal.backup_ms = decision->now_ms;
-                removal.lost += removal.end - removal.start;
-                removal.end = removal.start;
+                list_with_last_backup(decision, (struct topic_partition){deleted.topic_id, part->partition}, &removal);
             }
             tier_removal_store(decision->records, decision->image, (struct topic_partition){topic_id, part->partition},
                                &removal, true);

@@ -29,6 +29,7 @@ struct compact_rules {
     struct transaction_outcomes *outcomes;
     const struct producer_window *producers; /* ascending by id */
     size_t producer_count;
+    int64_t kept_end; /* see struct compaction_slot */
     int64_t keys_end; /* `keys` covers the offsets from compacted_end to here; later records are never removed */
     /* An earlier compaction has durably removed the records that those below this offset supersede. The key map starts
      * here, and only tombstones below it are purged. A tombstone can arrive from the leader with an expired horizon. If

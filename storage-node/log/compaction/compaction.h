@@ -34,6 +34,7 @@ struct compaction_result {
 struct compaction_slot {
     size_t map_size;  /* the most bytes for the key map */
     int64_t pause_ms; /* between two compactions of a log; a failure has its own back-off */
+    int64_t kept_end; /* for the next compaction: the committed records below it are hidden, and await their backup */
     bool taken;
     /* Throttles: called on the loop after a slice that read and wrote `moved` bytes. Returns 0 if the next slice may
      * start, or else the nanoseconds until it is called again, with `moved` 0. NULL: no throttle. */

@@ -75,7 +75,8 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     job->state.purged_end = partition_log_purged_end(log);
     job->state.purged_epoch = epoch > state->purged_epoch ? epoch : state->purged_epoch;
     job->reach_end = log->segments[count - 1]->end_offset;
-    job->rules = (struct compact_rules){.compacted_end = compacted_end,
+    job->rules = (struct compact_rules){.kept_end = place->kept_end,
+                                        .compacted_end = compacted_end,
                                         .replicated_end = log->compaction.replicated_end,
                                         .last_offset = stable_end - 1,
                                         .now_ms = now_ms,

@@ -145,6 +145,7 @@ static void replica_set_compact_next(struct replica_set *set)
         if (partition_compaction_need(partition, now_ms, &bound) == COMPACTION_NOW) {
             set->compaction.map_size = __atomic_load_n(&limits->map_size, __ATOMIC_RELAXED);
             set->compaction.pause_ms = __atomic_load_n(&limits->pause_ms, __ATOMIC_RELAXED);
+            set->compaction.kept_end = partition_hides_records(partition) ? partition_start_offset(partition) : 0;
             partition_log_compact(partition->log, now_ms, bound, &set->compaction);
         } else if (partition_last_record_need(partition) == COMPACTION_NOW) {
             partition_check_last_record(partition);

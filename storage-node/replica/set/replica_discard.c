@@ -73,13 +73,34 @@ struct backup_cover replica_backup_cover(const struct partition *partition)
                                          : (struct backup_cover){0};
 }
 
-/* A mirror cannot tell its source's expiry from a mistake. What a backup has already needs no other. */
+/* Whether a retention that keeps records for too short a time to be backed up accounts for a mirror's start at
+ * `offset`. The size of the rest is an estimate, because the source has other segments, and the mirror may lag. */
+static bool retention_explains(const struct partition *partition, int64_t offset, const struct backup_cover *cover)
+{
+    const struct log_config *config = &partition->topic->log;
+    const int64_t end = partition_log_end_offset(partition->log);
+    const double share = (double)(end - offset) / (double)(end - partition_log_start_offset(partition->log));
+
+    return config->delete_old && !cover->watched &&
+           ((config->retention_ms >= 0 && config->retention_ms <= cover->interval_ms) ||
+            (config->retention_bytes >= 0 &&
+             2 * share * (double)partition_log_size(partition->log) >= (double)config->retention_bytes));
+}
+
+/* Kafka Streams trims a repartition topic in place of a retention. What a backup has already needs no other. */
+static bool is_ordinary_expiry(const struct partition *partition, int64_t offset, enum removal_cause cause,
+                               const struct backup_cover *cover)
+{
+    return (!removal_is_manual(cause) && string_ends_with(string_of(partition->topic->name), STRING("-repartition"))) ||
+           (cause == REMOVAL_SOURCE_TRIM && (offset <= cover->end || retention_explains(partition, offset, cover)));
+}
+
 enum status replica_remove_before(struct partition *partition, int64_t offset, enum removal_cause cause,
                                   int64_t time_ms)
 {
     const struct backup_cover cover = replica_backup_cover(partition);
 
-    cause = cause == REMOVAL_SOURCE_TRIM && offset <= cover.end ? REMOVAL_EXPIRY : cause;
+    cause = cover.enabled && is_ordinary_expiry(partition, offset, cause, &cover) ? REMOVAL_EXPIRY : cause;
     if (!cover.enabled || (cause == REMOVAL_EXPIRY && !partition_hides_records(partition))) {
         return partition_delete_before(partition, offset);
     }
@@ -96,9 +117,7 @@ bool replica_review_hidden(struct partition *partition)
         return partition->role.leader && partition->role.holds_removed;
     }
     const struct backup_cover cover = replica_backup_cover(partition);
-    const uint64_t since_ns = partition->hidden.since_ns > 0 ? partition->hidden.since_ns : partition->elected_ns;
-    const bool gives_up =
-        cover.needs_room && env_now_ns(partition->set->env) - since_ns >= BACKUP_ROOM_WAIT_MS * NS_PER_MS;
+    const bool gives_up = partition_time_shortage(partition, cover.needs_room) >= BACKUP_ROOM_WAIT_MS * NS_PER_MS;
     const int64_t start = partition_start_offset(partition);
 
     if (partition_hides_records(partition) && (gives_up || !cover.enabled) &&

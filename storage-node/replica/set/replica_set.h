@@ -42,6 +42,7 @@ struct backup_cover {
     bool watched;    /* its retention or compaction has changed lately, so what they remove needs a backup */
     bool needs_room; /* the disk of one of its replicas cannot wait for that */
     int64_t end;     /* a backup from after that change has the records below this offset */
+    int64_t interval_ms; /* between periodic backups */
     enum tail_backup tail; /* for a leader: of its doomed tail, or else of hidden records that block its mirror */
 };
 

@@ -39,7 +39,7 @@ struct topic_state *replica_set_topic_acquire(struct replica_set *set, const str
         topic->name = memory_copy_text(options->topic.data, options->topic.size);
         topic->config = *options->config;
         topic->log = *options->log;
-        topic->policy = policy_of(options->log);
+        topic->first_policy = topic->policy = policy_of(options->log);
         set->validating_topics += topic_config_validates_schemas(&topic->config);
         map_insert(&set->topics, hash_bytes(topic->id.data, sizeof(topic->id.data)), topic);
     }

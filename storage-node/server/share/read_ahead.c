@@ -1,6 +1,7 @@
 /* See read_ahead.h. */
 #include "storage-node/server/share/read_ahead.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
@@ -238,7 +239,7 @@ static void search(struct share_partition *share, size_t count_max, bool counts)
 
     query->after = window->schedule.cursor;
     query->until_ms = share->time.wall_ms;
-    query->offset_min = window->schedule.floor;
+    query->offset_min = int64_max(window->schedule.floor, partition_start_offset(share->partition));
     query->offset_max = window->end;
     query->count_max = count_max;
     query->counts = counts;

@@ -251,7 +251,7 @@ def a_reversal_names_old_records_that_it_deletes(stack):
 
 
 def reverse_with_stranded_records(stack, *options):
-    """Returns the first cluster, and its records from after the failover, which it has discarded."""
+    """Returns both clusters, and the first one's records from after the failover, which it has discarded."""
     first, second = Site(stack).up(*options), Site(stack).up()
     first.run('topic create orders -p 1')
     first.fill('orders', 0, 10)
@@ -265,7 +265,7 @@ def reverse_with_stranded_records(stack, *options):
     first.link('back', second.port)
     first.run('mirror reverse back --yes')
     first.await_copy(second, 'orders')
-    return first, stranded
+    return first, second, stranded
 
 
 def restored_removal(site, cause):
@@ -278,7 +278,7 @@ def restored_removal(site, cause):
 
 
 def a_reversal_without_a_store_sets_records_aside(stack):
-    first, _ = reverse_with_stranded_records(stack)
+    first, _, _ = reverse_with_stranded_records(stack)
     directories = {str(path.parent) for path in first.home.rglob('*-tail-stray')}
     exported = [json.loads(line) for line in first.run('log export ' + ' '.join(directories)).stdout.splitlines()]
     expect('the exported records', [('orders', number, str(number)) for number in range(10, 13)],
@@ -286,7 +286,7 @@ def a_reversal_without_a_store_sets_records_aside(stack):
 
 
 def a_reversal_with_a_store_is_a_removal(stack):
-    first, stranded = reverse_with_stranded_records(stack, '--tiered')
+    first, _, stranded = reverse_with_stranded_records(stack, '--tiered')
     expect('the restored records', stranded, restored_removal(first, 'reversal'))
     expect('directories with records that were set aside', [], list(first.home.rglob('*-tail-stray')))
 
@@ -309,6 +309,25 @@ def an_overtaken_mirror_backs_up_its_records(stack):
     target.run('dev restart node 1')
     target.await_copy(source, 'orders')
     expect('the restored records', mirrored, restored_removal(target, 'source'))
+
+
+def a_trim_after_a_reversal_gets_its_backup(stack):
+    """The backup from before the reversal has the same offsets, with other records."""
+    first, second, _ = reverse_with_stranded_records(stack, '--tiered')
+    trimmed = first.records('orders')[:12]
+    second.run('topic trim orders --before 12 --yes')
+    expect('the restored records', trimmed, restored_removal(first, 'source'))
+
+
+def a_mirror_backs_up_no_expiry_of_a_short_retention(stack):
+    source, target = Site(stack).up('--set log.retention.check.interval.ms=200'), Site(stack).up('--tiered')
+    source.run('topic create orders -p 1 -c retention.ms=1000 -c segment.ms=500')
+    target.link('old', source.port)
+    target.run('mirror add old orders')
+    target.run('store backup')
+    source.fill('orders', 0, 10)
+    await_equal('the start', 10, lambda: target.status()['topics'][0]['partitions'][0]['start_offset'])
+    expect('removals', [], target.result('topic describe orders')['topics'][0]['backup']['removals'])
 
 
 def a_reversal_keeps_old_records_that_were_never_mirrored(stack):
@@ -355,6 +374,7 @@ TESTS = (records_that_neither_side_has_are_no_loss, a_shared_acl_is_no_loss_and_
          a_producer_skips_only_the_batches_that_a_failover_has_lost, a_rebuilt_primary_is_followed,
          backups_go_on_after_a_failback, a_reversal_names_old_records_that_it_cannot_copy_back,
          a_reversal_without_a_store_sets_records_aside, a_reversal_with_a_store_is_a_removal,
+         a_trim_after_a_reversal_gets_its_backup, a_mirror_backs_up_no_expiry_of_a_short_retention,
          an_overtaken_mirror_backs_up_its_records, a_reversal_keeps_old_records_that_were_never_mirrored,
          a_reversal_names_old_records_that_it_deletes, a_failback_restores_what_discarded_records_have_replaced)
 

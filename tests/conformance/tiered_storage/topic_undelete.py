@@ -333,6 +333,30 @@ def a_restore_names_the_oldest_upload_of_a_topic():
         cluster.stop()
 
 
+def compaction_spares_records_that_await_their_backup():
+    cluster = Undelete()
+
+    def compacted():
+        cluster.run('produce', 'table', '-K', ':', input='key:new\n')
+        return 'log_compacted' in cluster.run('dev', 'logs')
+    try:
+        cluster.up(MILLRACE, '--controllers', '1', '--nodes', '1', '--tiered', '--set=log.cleaner.backoff.ms=200')
+        cluster.run('topic', 'create', 'table', '-p', '1', '-c', 'cleanup.policy=compact,delete',
+                    '-c', 'segment.ms=500')
+        cluster.run_until_done('store', 'backup')
+        store = pathlib.Path(cluster.home, '.local', 'store')
+        away = store.rename(store.with_name('away'))
+        cluster.run('produce', 'table', '-K', ':', input='key:old\n')
+        undo = cluster.attempt('topic', 'empty', 'table', '--yes').stderr.split('topic restore')[1].split()
+        cluster.run('produce', 'table', '-K', ':', input='key:new\n')
+        wait_until('a compaction', HANG_SECONDS, compacted)
+        away.rename(store)
+        cluster.run('topic', 'restore', *undo, '--timeout', str(HANG_SECONDS))
+        expect('the restored records', ['old'], cluster.records('table-old'))
+    finally:
+        cluster.stop()
+
+
 def status_explains_a_restore_that_has_gone_wrong():
     """It was run on two controllers, and waits for a second node."""
     cluster = Undelete()
@@ -374,6 +398,7 @@ def run(suite):
     suite.test('status explains a restore that has gone wrong', status_explains_a_restore_that_has_gone_wrong)
     suite.test('a restore names the oldest upload of a topic', a_restore_names_the_oldest_upload_of_a_topic)
     suite.test('a store that never worked is explained', a_store_that_never_worked_is_explained)
+    suite.test('compaction spares records that await their backup', compaction_spares_records_that_await_their_backup)
     cluster = Undelete()
     try:
         for step in (cluster.start, cluster.one_of_two_namesakes_is_chosen_by_its_id,

@@ -188,7 +188,118 @@ static void turning_backups_off_releases_removed_records(void **state)
     configure(rig, CONFIG_TOPIC, "orders", COPIED, "false");
     sim_run_for(site->world, 3 * SETTLE_NS);
     expect_hidden(rig, 7, 7);
-    assert_false(leader_of(rig, "orders")->role.holds_removed || reports(rig, "removed_without_backup", ""));
+    assert_false(leader_of(rig, "orders")->role.holds_removed);
+    assert_true(reports(rig, "removed_without_backup", "removed records of orders-0 (offsets 0 to 6) "));
+}
+
+static void a_disk_that_needs_the_room_has_a_routine_removal_backed_up(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    delete_records(rig, 2);
+    sim_run_for(site->world, SETTLE_NS);
+    delete_records(rig, 7);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    expect_hidden(rig, 2, 7);
+    fill_disks(rig, 96);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    expect_hidden(rig, 7, 7);
+    assert_int_equal(removal_of(rig, "orders", 0).records, 5);
+    assert_false(reports(rig, "removed_without_backup", ""));
+}
+
+static void the_trims_of_a_repartition_topic_are_ordinary_expiry(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    create_topic(rig, "app-repartition", COPIED);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    produce(rig, 0, 7, 0);
+    delete_records(rig, 3);
+    assert_int_equal(partition_log_start_offset(leader_of(rig, "app-repartition")->log), 3);
+    empty_manually(rig);
+    assert_int_equal(removal_of(rig, "app-repartition", 0).records, 4);
+    assert_int_equal(removal_of(rig, "app-repartition", 1).records, 0);
+}
+
+static void a_removal_has_no_records_that_reuse_its_offsets(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 4);
+    const unsigned behind = (unsigned)(leader_id(rig, "orders") - CLUSTER_NODE_ID_FIRST + 1) % OLD_NODES;
+
+    configure(rig, CONFIG_TOPIC, "orders", "unclean.leader.election.enable", "true");
+    sim_process_crash(cluster_node(rig->scene.cluster, behind), SIM_KILL);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    produce(rig, 0, 3, 0);
+    set_store_down(site, true);
+    empty_manually(rig);
+    for (unsigned i = 1; i < OLD_NODES; i++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, (behind + i) % OLD_NODES), SIM_KILL);
+    }
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_process_start(cluster_node(rig->scene.cluster, (behind + i) % OLD_NODES));
+        sim_run_for(site->world, 100 * SETTLE_NS);
+    }
+    produce(rig, 0, 5, 0);
+    set_store_down(site, false);
+    sim_run_for(site->world, 400 * NS_PER_SECOND);
+    assert_int_equal(removal_of(rig, "orders", 0).lost, 3);
+    restore_removal(rig, "orders", 0, "old");
+    expect_log(rig, "old", 3, 0, 4);
+}
+
+static void a_retention_that_changes_before_the_first_backup_is_a_removal(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = &site->old;
+
+    set_store_down(site, true);
+    create_topic(rig, "orders", COPIED);
+    sim_run_for(site->world, SETTLE_NS);
+    shorten_retention(rig);
+    set_store_down(site, false);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").count, 1);
+    produce(rig, 0, 7, 0);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void delete_and_undelete(struct rig *rig)
+{
+    const struct uuid id = id_of(rig, "orders");
+
+    (void)delete_by_name(rig, rig->topic, 5);
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(rig->scene.world, 5 * SETTLE_NS);
+}
+
+static void a_changed_retention_is_still_a_removal_after_an_undelete(void **state)
+{
+    struct rig *rig = &((struct site *)*state)->old;
+
+    create_topic(rig, "orders", COPIED);
+    sim_run_for(rig->scene.world, 3 * SETTLE_NS);
+    shorten_retention(rig);
+    delete_and_undelete(rig);
+    produce(rig, 0, 7, 0);
+    expect_removed_and_restorable(rig, 7);
+}
+
+static void a_removal_with_an_open_transaction_outlasts_an_undelete(void **state)
+{
+    struct rig *rig = orders_with(*state, 7);
+
+    configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
+    produce(rig, 0, 1, begin_transaction(rig));
+    empty_manually(rig);
+    delete_and_undelete(rig);
+    assert_int_equal(removal_of(rig, "orders", 0).records, 8);
+    restore_removal(rig, "orders", 0, "old");
+    assert_int_equal(partition_start_offset(leader_of(rig, "old")), 0);
+    assert_true(leader_of(rig, "old")->high_watermark >= 8);
 }
 
 static void trims_inside_one_batch_are_restored_without_overlap(void **state)
@@ -206,7 +317,7 @@ static void trims_inside_one_batch_are_restored_without_overlap(void **state)
     expect_log(rig, "second", 3, 2, 5);
 }
 
-/* Kafka Streams trims its repartition topics twice a minute. */
+/* An application trims what it has processed, twice a minute. */
 static void routine_trims_cause_one_backup_an_hour(void **state)
 {
     struct site *site = *state;
@@ -435,6 +546,23 @@ static void a_lost_backup_that_cannot_be_replaced_is_not_offered(void **state)
     assert_true(reports(rig, "backup_damaged", "an object of a backup of orders-0 "));
 }
 
+static void a_removal_that_a_restore_has_found_damaged_is_not_offered(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+    struct store_inventory data = {0};
+
+    configure(rig, CONFIG_TOPIC, "orders", "remote.backup.retention.ms", "86400000");
+    empty_manually(rig);
+    sim_run_for(site->world, SETTLE_NS);
+    list_objects(site, STORE_KIND_DATA, &data);
+    assert_true(sim_store_damage(site->store, data.items[0].name.text, SIM_DAMAGE_FLIPPED, 100));
+    restore_removal(rig, "orders", 0, "old");
+    back_up_now(rig);
+    assert_int_equal(removal_of(rig, "orders", 0).lost, 7);
+    store_inventory_deinit(&data);
+}
+
 static void a_restored_topic_is_not_compacted(void **state)
 {
     struct rig *rig = orders_with(*state, 1);
@@ -573,6 +701,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_disk_that_needs_the_room_gives_up_removed_records_and_says_so, setup_watched,
                                         teardown),
         TEST(turning_backups_off_releases_removed_records),
+        cmocka_unit_test_setup_teardown(a_disk_that_needs_the_room_has_a_routine_removal_backed_up, setup_watched,
+                                        teardown),
+        TEST(the_trims_of_a_repartition_topic_are_ordinary_expiry),
+        TEST(a_removal_has_no_records_that_reuse_its_offsets),
+        TEST(a_retention_that_changes_before_the_first_backup_is_a_removal),
+        TEST(a_changed_retention_is_still_a_removal_after_an_undelete),
+        TEST(a_removal_with_an_open_transaction_outlasts_an_undelete),
+        TEST(a_removal_that_a_restore_has_found_damaged_is_not_offered),
         TEST(trims_inside_one_batch_are_restored_without_overlap),
         TEST(routine_trims_cause_one_backup_an_hour),
         TEST(compaction_after_a_change_waits_for_a_backup_on_every_replica),
