@@ -18,6 +18,12 @@
 #define STORE_URL_MAX (DEV_PATH_MAX + sizeof("file:///store"))
 #define STORE_S3_PREFIX "remote.storage.s3."
 
+/* A developer's group has no further members on their way, and would wait at every run. */
+static const struct dev_default local_defaults[] = {
+    {DEV_NODE, "group.initial.rebalance.delay.ms", "0"},
+    {DEV_NODE, "group.streams.initial.rebalance.delay.ms", "0"},
+};
+
 /* Short intervals, so that records reach the store and leave the disks within seconds. */
 static const struct dev_default tiered_defaults[] = {
     {DEV_NODE, "log.retention.check.interval.ms", "2000"},
@@ -159,6 +165,9 @@ bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct
          extra_properties(cli, "set", &extra[DEV_NODE]);
     for (size_t i = 0; i < count && ok; i++) {
         add_default(&extra[defaults[i].role], &defaults[i]);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(local_defaults) && ok; i++) {
+        add_default(&extra[local_defaults[i].role], &local_defaults[i]);
     }
     cluster->secure = arguments_has(&cli->arguments, "secure");
     cluster->tiered = dev_asks_for_store(cli);

@@ -29,12 +29,11 @@
 #define MEMORY_BYTES_MIN ((uint64_t)1 << 30)
 #define KILL_TIMEOUT_MS 30000
 
-/* A small cluster, without the initial rebalance delay, which would only slow tests down. */
+/* A small cluster. */
 static const struct dev_default run_defaults[] = {
     {DEV_NODE, "num.loops", "1"},
     {DEV_NODE, "http.port", "0"},
     {DEV_CONTROLLER, "http.port", "0"},
-    {DEV_NODE, "group.initial.rebalance.delay.ms", "0"},
 };
 
 /* Whether the end of standard input means anything: that of /dev/null or a file is there from the beginning. */
