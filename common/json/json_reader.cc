@@ -5,6 +5,7 @@ extern "C" {
 #include "common/json/json_deep.h"
 }
 
+#include <algorithm>
 #include <charconv>
 
 namespace {
@@ -13,6 +14,14 @@ bool is_digit(char c)
 {
     return c >= '0' && c <= '9';
 }
+
+bool precedes_token(char c)
+{
+    return c == ',' || c == ':' || c == ' ' || c == '[' || c == '{' || c == '\n' || c == '\t' || c == '\r';
+}
+
+// The encoding that selects the Transcoder below.
+struct Unchecked : rapidjson::UTF8<> {};
 
 // The input as a RapidJSON stream. It also records where the current token starts, which the parser does not report.
 struct Input {
@@ -38,7 +47,7 @@ struct Input {
             escaped = !escaped && c == '\\';
         } else if (c == '"') {
             in_string = true;
-        } else if (strchr(" \t\r\n,:[{", c) != nullptr) {
+        } else if (precedes_token(c)) {
             token = at;
         } else if (c != '0' && is_digit(c)) {
             // The parser rejects numbers beyond the range of a double, which are valid JSON. It needs only the first
@@ -53,8 +62,29 @@ struct Input {
     // Only parsing in place writes to the stream.
     static char *PutBegin() { UNREACHABLE(); }
     static void Put(char /* c */) { UNREACHABLE(); }
+    static void *Push(size_t /* size */) { UNREACHABLE(); }
     static size_t PutEnd(char * /* begin */) { UNREACHABLE(); }
 };
+
+} // namespace
+
+// Copies a string's characters up to its end or its next escape sequence.
+template <> struct rapidjson::Transcoder<Unchecked, Unchecked> {
+    template <typename Output> static bool Transcode(Input &input, Output &output)
+    {
+        const char *end = std::find_if(input.at, input.end,
+                                       [](char c) { return c == '"' || c == '\\' || static_cast<uint8_t>(c) < ' '; });
+        const auto size = static_cast<SizeType>(end - input.at);
+
+        memcpy(output.Push(size), input.at, size);
+        input.at += size;
+        return true;
+    }
+
+    template <typename Output> static bool Validate(Input &input, Output &output) { return Transcode(input, output); }
+};
+
+namespace {
 
 // Counts the three-byte encodings of U+DC00 to U+DFFF.
 size_t count_low_surrogates(string text)
@@ -168,7 +198,7 @@ enum status read_to_depth(string input, size_t depth_max, struct arena *arena, j
     Input stream = {input.data, input.data, input.data + input.size, input.data, false, false};
     Builder builder = {stream, arena, value, containers, 0, depth_max, {}, false};
     rapidjson::CrtAllocator allocator;
-    rapidjson::Reader reader(&allocator);
+    rapidjson::GenericReader<Unchecked, Unchecked> reader(&allocator);
     // The parser takes a zero byte for the end of the input.
     const bool valid = !reader.Parse(stream, builder).IsError() && stream.at == stream.end;
 

@@ -49,22 +49,49 @@ struct Stack {
     static void Free(void * /* memory */) {}
 };
 
+bool is_plain_ascii(uint8_t c)
+{
+    return c >= ' ' && c < 0x7f && c != '"' && c != '\\';
+}
+
+// The size of the longest prefix that is written as it is.
+size_t plain_prefix(const uint8_t *text, size_t size)
+{
+    size_t at = 0;
+
+    while (at < size) {
+        if (is_plain_ascii(text[at])) {
+            at++;
+            continue;
+        }
+        const size_t sequence = utf8_sequence(text + at, size - at);
+
+        if (sequence < 2 || utf8_control(text + at, sequence) >= 0) {
+            break;
+        }
+        at += sequence;
+    }
+    return at;
+}
+
 } // namespace
 
-// Copies one character that RapidJSON does not escape. Replaces invalid UTF-8, and escapes DEL and the C1 controls.
+// Copies the characters up to the next one that needs an escape. Replaces invalid UTF-8, and escapes DEL and the C1
+// controls, which RapidJSON does not.
 template <> struct rapidjson::Transcoder<Printable, Printable> {
     static bool TranscodeUnsafe(GenericStringStream<Printable> &text, Output &output)
     {
         const auto *at = reinterpret_cast<const uint8_t *>(text.src_);
-        const size_t size = utf8_sequence(at, output.text_size - text.Tell());
-        const int control = utf8_control(at, size);
+        const size_t left = output.text_size - text.Tell();
+        const size_t plain = plain_prefix(at, left);
+        const size_t size = plain > 0 ? plain : utf8_sequence(at, left);
 
-        if (size == 0) {
-            buffer_append(output.out, "\xef\xbf\xbd", 3);
-        } else if (control >= 0) {
-            buffer_append_format(output.out, "\\u%04x", static_cast<unsigned>(control));
-        } else {
+        if (plain > 0) {
             buffer_append(output.out, at, size);
+        } else if (size > 0) {
+            buffer_append_format(output.out, "\\u%04x", static_cast<unsigned>(utf8_control(at, size)));
+        } else {
+            buffer_append(output.out, "\xef\xbf\xbd", 3);
         }
         text.src_ += size > 0 ? size : 1;
         return true;
