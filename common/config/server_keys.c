@@ -168,11 +168,11 @@ static const struct config_definition topic_rows[] = {
     CONFIG_INT64("log.cleaner.delete.retention.ms", MS, DYNAMIC, "86400000", 0, INT64_MAX,
                  "Retention time of tombstones in a compacted log."),
     /* Kafka's default is 134217728. A map that is too small for a log's new keys costs more rounds, no record. */
-    CONFIG_INT64("log.cleaner.dedupe.buffer.size", BYTES, DYNAMIC, "33554432", 1048576, INT64_MAX,
+    CONFIG_INT64("log.cleaner.dedupe.buffer.size", BYTES, DYNAMIC, "268435456", 1048576, INT64_MAX,
                  "Memory for key deduplication during compaction, in total for all event loops. Each key takes 21 "
                  "bytes. The default is at most 1/16 of the node's memory."),
     CONFIG_INT64("log.cleaner.backoff.ms", MS, DYNAMIC, "15000", 0, INT32_MAX,
-                 "Minimum interval between two compactions of a log."),
+                 "Minimum interval between two compactions of a log, unless the first had no room for all keys."),
     CONFIG_DOUBLE("log.cleaner.io.max.bytes.per.second", DYNAMIC, "1.7976931348623157E308", 0, INT64_MAX,
                   "Maximum bytes per second that compaction reads and writes on a node; 0 means no limit."),
     CONFIG_INT32("log.segment.bytes", BYTES, DYNAMIC, "1073741824", MIB, INT32_MAX,

@@ -447,7 +447,8 @@ static enum status job_learn(struct compaction_job *job, struct bytes batch, con
         return STATUS_END;
     }
     job->rules.keys_end = compact_batch_learn(&job->compactor, batch, header, &job->rules);
-    return job->rules.keys_end > batch_last_offset(header) ? STATUS_OK : STATUS_END;
+    job->map_is_full = job->rules.keys_end <= batch_last_offset(header);
+    return job->map_is_full ? STATUS_END : STATUS_OK;
 }
 
 static enum status job_rewrite(struct compaction_job *job, struct bytes batch, const struct batch_header *header)

@@ -37,15 +37,15 @@ static void assert_bounds(uint64_t memory, uint64_t queued, uint64_t frame, uint
 static void little_memory_lowers_the_defaults(void **state UNUSED)
 {
     assert_bounds(MIB(256), MIB(32), MIB(64), MIB(16), MIB(4));
-    assert_bounds(MIB(1024), MIB(128), MIB(100), MIB(32), MIB(10));
+    assert_bounds(MIB(1024), MIB(128), MIB(100), MIB(64), MIB(10));
     assert_bounds(1, MIB(2), MIB(2), MIB(2), MIB(2));
 }
 
 static void ample_or_unknown_memory_keeps_the_defaults(void **state UNUSED)
 {
-    assert_bounds(MIB(2048), MIB(256), MIB(100), MIB(32), MIB(10));
-    assert_bounds(UINT64_MAX, MIB(256), MIB(100), MIB(32), MIB(10));
-    assert_bounds(0, MIB(256), MIB(100), MIB(32), MIB(10));
+    assert_bounds(MIB(4096), MIB(256), MIB(100), MIB(256), MIB(10));
+    assert_bounds(UINT64_MAX, MIB(256), MIB(100), MIB(256), MIB(10));
+    assert_bounds(0, MIB(256), MIB(100), MIB(256), MIB(10));
 }
 
 static void a_given_bound_is_kept(void **state UNUSED)

@@ -716,6 +716,7 @@ static void a_small_map_takes_more_rounds(void **state)
     model_init(&model, 5);
     outcome_init(&outcome);
     outcome.place.map_size = 16 * 10; /* seven keys */
+    outcome.place.pause_ms = 15000;   /* which follows only the last round */
     open_compacted(world);
     world->config.min_cleanable_ratio = 0;
     partition_log_configure(world->log, &world->config);
