@@ -431,7 +431,9 @@ static bool copy_is_of_former_owner(const struct copy_upload *upload, const stru
 static int64_t upload_time(const struct copy_upload *upload)
 {
     const int64_t now_ms = env_wall_ms(upload->shard->env);
-    const int64_t previous_ms = upload->previous.written_ms;
+    /* The newest listed backup may be from before an undelete, and in another folder. */
+    const int64_t previous_ms =
+        int64_max(upload->previous.written_ms, upload->listed.count > 0 ? upload->listed.copies->written_ms : 0);
 
     return previous_ms >= now_ms && previous_ms - now_ms < COPY_CLOCK_SKEW_MS ? previous_ms + 1 : now_ms;
 }
