@@ -2,7 +2,10 @@
 #include "tests/sim/mirror/orders.h"
 
 #include "common/base/assert.h"
+#include "common/tier/ownership.h"
+#include "common/tier/tier.h"
 #include "common/wire/error.h"
+#include "tests/sim/checkers/peek.h"
 #include "wire/alter_client_quotas.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/create_acls.h"
@@ -159,7 +162,13 @@ static int16_t deletion_error(const void *response)
 bool order_deletion(struct orders *orders, unsigned site, struct uuid topic_id)
 {
     struct delete_topics_request_topics topic = {.topic_id = topic_id};
-    const struct delete_topics_request request = {.topics = &topic, .topics_count = 1, .timeout_ms = ORDER_TIMEOUT_MS};
+    const struct image *image = peek_image(orders->pair->sites[site].cluster);
+    const struct topic_image *found = image != NULL ? image_topic_by_id(image, topic_id) : NULL;
+    /* A restored cluster makes no backup until it has claimed its folder, so promise 10 leaves only a purge. */
+    const bool purge = found != NULL && tier_ownership_of(image).role == TIER_GUEST &&
+                       tier_backup_is_enabled(image, topic_image_name(found));
+    const struct delete_topics_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = ORDER_TIMEOUT_MS, .purge = purge};
     const struct kafka_call call = {
         .key = API_DELETE_TOPICS, .version_min = DELETE_BY_ID_VERSION, .request = &request, .error_of = deletion_error};
 
