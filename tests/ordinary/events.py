@@ -3,6 +3,7 @@ applications on the primary. `Team.verify` runs after each."""
 import contextlib
 import itertools
 import json
+import pathlib
 import secrets
 import shutil
 
@@ -281,6 +282,17 @@ def follow(site, source):
     site.run('mirror', 'reverse', source.name, '--yes')
 
 
+def export_discarded_records(site):
+    """A tiered topic has no backups, so a reversal sets aside its records that the other site never got."""
+    for node in site.nodes:
+        for directory in str(node.settings['log.dirs']).split(','):
+            tails = list(pathlib.Path(directory).glob('*-tail-stray'))
+            if tails:
+                expect_in('the export', f'"topic":"{TIERED}"', site.run('log', 'export', directory))
+            for tail in tails:
+                shutil.rmtree(tail)
+
+
 def failover(team):
     """The primary is lost with its applications, and the standby takes over. Then everything moves back."""
     primary, standby, workload = team.primary, team.standby, team.workload
@@ -300,6 +312,7 @@ def failover(team):
     primary.run_until_done('mirror', 'status')
     workload.stop()
     primary.run('mirror', 'promote', standby.name, '--yes')
+    export_discarded_records(primary)
     workload.start(primary)
     follow(standby, primary)
     for site in team.sites:
