@@ -67,6 +67,7 @@ struct copy_upload {
     bool in_grace;             /* of a takeover: see struct tier_ownership */
     bool pinned;               /* a restore is reading the topic's copies */
     int64_t expired_ms;        /* copies that were replaced before this time go, except for the newest ones */
+    int64_t may_be_gone_ms;    /* the latest `expired_ms` that an earlier leader can have had */
     struct store_name name;    /* of `next`; empty until its objects are stored */
 };
 

@@ -117,7 +117,7 @@ static bool upload_misses_listed(const struct copy_upload *upload)
     for (int32_t i = 0; i < listed->own_count && (upload->history->copy_count > 0 || !upload->was_restored); i++) {
         const int64_t replaced_ms = i > 0 ? listed->copies[i - 1].written_ms : listed->current_ms;
 
-        if (replaced_ms >= upload->expired_ms && !copy_history_has(upload->history, listed->copies[i].written_ms)) {
+        if (replaced_ms >= upload->may_be_gone_ms && !copy_history_has(upload->history, listed->copies[i].written_ms)) {
             return true;
         }
     }
@@ -552,6 +552,8 @@ void copy_upload_start(struct copy_upload *upload)
     upload->in_grace = tier_ownership_of(upload->shard->image).grace_ms != 0;
     upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
     upload->expired_ms = upload_expired_ms(upload);
+    upload->may_be_gone_ms =
+        upload->retention_ms > 0 ? env_latest_ms(upload->shard->env) - upload->retention_ms : INT64_MAX;
     upload->listed = tier_copy_list(upload->shard->image, upload->partition);
     upload->was_restored = !uuid_is_zero(image_former_cluster_at(upload->shard->image, 0));
     upload_find_inherited(upload);
