@@ -371,6 +371,12 @@ static bool curator_rests(void *context)
     return ((const struct curator *)context)->task == CURATOR_RESTS;
 }
 
+bool curator_try(struct curator *curator, enum curator_task task, uint64_t patience_ns)
+{
+    curator->task = task;
+    return sim_run_until(curator->caller.options.scene->world, curator_rests, curator, patience_ns);
+}
+
 bool curator_do(struct curator *curator, enum curator_task task)
 {
     curator->task = task;

@@ -38,5 +38,7 @@ struct curator {
 void curator_add(struct curator *curator, struct scene *scene);
 /* Runs the world until the task is done. False: the world has failed. */
 bool curator_do(struct curator *curator, enum curator_task task);
+/* The same, but it is no failure if the task is not done in that time. The curator then goes on with it. */
+bool curator_try(struct curator *curator, enum curator_task task, uint64_t patience_ns);
 
 #endif

@@ -16,6 +16,7 @@
 
 #define NEW_CLUSTER_ID "q1Sh-9_ISia_zwGINzRvyQ"
 #define WRITING_MOST_NS (3 * NS_PER_SECOND)
+#define DELETION_TRIED_NS (40 * NS_PER_SECOND)
 #define DELETED_MOST_NS (3 * NS_PER_SECOND)
 #define IN_FLIGHT_MAX 5 /* batches of an idempotent producer */
 #define RETRIES_PER_LOG 4
@@ -158,7 +159,14 @@ static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const 
         acknowledged[i] = topic->partitions[i].acknowledged_end;
     }
     part->curator.topic_id = topic->id;
-    if (!curator_do(&part->curator, CURATOR_DELETES) ||
+    const bool under_load = curator_try(&part->curator, CURATOR_DELETES, DELETION_TRIED_NS);
+
+    /* By promise 10, a deletion fails for as long as the uploads fail, or fall behind the producers. */
+    if (!under_load) {
+        bucket_rest(&part->bucket);
+        clients_stop(scene, part);
+    }
+    if ((part->curator.task != CURATOR_RESTS && !curator_do(&part->curator, CURATOR_DELETES)) ||
         !scene_wait(scene, watch_images_agree, scene->watch, "all servers know of the deletion")) {
         return false;
     }
@@ -166,7 +174,9 @@ static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const 
         stored[i] = acknowledged[i];
         sim_reached(scene->world, "tier: backed up by its deletion");
     }
-    clients_stop(scene, part);
+    if (under_load) {
+        clients_stop(scene, part);
+    }
     if (prng_below(sim_prng(scene->world), 2) == 0) {
         process_restart(cluster_node(scene->cluster, (unsigned)prng_below(sim_prng(scene->world), scene->shape.nodes)));
     }
