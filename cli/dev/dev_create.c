@@ -19,10 +19,7 @@
 #define STORE_S3_PREFIX "remote.storage.s3."
 
 /* A developer's group has no further members on their way, and would wait at every run. */
-static const struct dev_default local_defaults[] = {
-    {DEV_NODE, "group.initial.rebalance.delay.ms", "0"},
-    {DEV_NODE, "group.streams.initial.rebalance.delay.ms", "0"},
-};
+static const struct dev_default prompt_groups = {DEV_NODE, "group.initial.rebalance.delay.ms", "0"};
 
 /* Short intervals, so that records reach the store and leave the disks within seconds. */
 static const struct dev_default tiered_defaults[] = {
@@ -166,9 +163,7 @@ bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct
     for (size_t i = 0; i < count && ok; i++) {
         add_default(&extra[defaults[i].role], &defaults[i]);
     }
-    for (size_t i = 0; i < ARRAY_COUNT(local_defaults) && ok; i++) {
-        add_default(&extra[local_defaults[i].role], &local_defaults[i]);
-    }
+    add_default(&extra[DEV_NODE], &prompt_groups);
     cluster->secure = arguments_has(&cli->arguments, "secure");
     cluster->tiered = dev_asks_for_store(cli);
     ok = ok && (!cluster->tiered || add_store(cli, cluster, extra));
