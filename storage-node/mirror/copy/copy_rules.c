@@ -364,7 +364,7 @@ static struct copy_plan plan_next(struct copy_rules *rules, const struct copy_lo
     case COPY_EPOCH_PENDING:
         break;
     case COPY_VERIFIED:
-        plan.start = copy_rules_keeps_head(rules) ? 0 : int64_min(wanted_start(rules), log->high_watermark);
+        plan.start = int64_min(wanted_start(rules), copy_rules_keeps_head(rules) ? 0 : log->high_watermark);
         break;
     }
     plan.offset = fetch_offset(rules, log);
