@@ -22,7 +22,8 @@ BLOCK = re.compile(r'(?ms)^```console\n(.*?)^```')
 STEP = re.compile(r'(?m)^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)')  # a command and its output
 FILE = re.compile(r'(?ms)[Ss]ave this as `([\w.]+)`.*?^```\w*\n(.*?)^```')
 ADDRESS = re.compile(r'(?:127\.0\.0\.1|localhost):(\d+)')
-VARYING = re.compile(r'\b[\d.]+ (?:m?s|B|[KMGT]iB)\b|\S+(?=/data/node-)')
+VARYING = re.compile(r'\d{8}T[\d.]+Z|'
+                     r'\b[\d.]+ (?:m?s|B|[KMGT]iB)\b|\S+(?=/data/node-)')
 DEFAULT_PORT = 9092
 SECOND_PORT = 19092  # of a page's second cluster, which has one node
 TOKEN_TOOL = 'kafka-delegation-tokens.sh'

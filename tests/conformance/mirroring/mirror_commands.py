@@ -475,9 +475,10 @@ def what_from_leaves_out_is_never_lost_in_silence(stack):
     target.run('mirror promote old')
     expect('the offset of a late group', [5], target.committed('billing'))
     source.link('new', target.port)
-    source.refuses('mirror reverse new', 'consume aged -p 0 --from 0 ')
-    expect('discarded', 5, source.result('mirror reverse new --yes')['discarded_records'])
-    source.await_copy(target, 'aged')
+    left_out = source.records('aged')[:5]
+    expect('discarded', 0, source.result('mirror reverse new')['discarded_records'])
+    target.fill('aged', 8, 1)
+    await_equal('the records', left_out + target.records('aged'), lambda: source.records('aged'))
 
 
 def offsets_in_an_open_transaction_hold_back_only_the_promotion(stack):
@@ -521,7 +522,7 @@ def a_chain_fails_over_and_returns(stack):
 
     first.run('dev up')
     first.link('standby', second.port)
-    first.refuses('mirror reverse standby', 'consume orders -p 0 --from 10 ')
+    first.refuses('mirror reverse standby', 'log export')
     expect('discarded', 3, first.result('mirror reverse standby --yes')['discarded_records'])
     first.await_copy(second, 'orders')
     first.refuses('mirror reverse standby', '0 topics reversed', code=0)
