@@ -667,6 +667,7 @@ static bool undo_purge(struct undo *undo, struct uuid first_id, struct uuid id)
     struct scene *scene = scene_of(undo);
     struct purge purge = {.ids = {first_id, id}, .left = true};
     struct comeback restored = {.undo = undo, .name = LISTED_TOPIC};
+    const bool was_restored = !uuid_is_zero(id_of(undo, LISTED_TOPIC));
     const uint64_t end_ns = sim_now_ns(scene->world) + sim_bound_ns(scene->world, 2 * SCENE_PATIENCE_NS);
 
     undo_delete(undo, id, true);
@@ -679,7 +680,8 @@ static bool undo_purge(struct undo *undo, struct uuid first_id, struct uuid id)
             sim_fail(scene->world, "U7: a purge leaves copies in the store");
         }
     }
-    return scene_wait(scene, comeback_is_led, &restored, "U7: the restored topic outlasts its original");
+    return !was_restored ||
+           scene_wait(scene, comeback_is_led, &restored, "U7: the restored topic outlasts its original");
 }
 
 static bool undo_is_possible(const struct scene *scene)
