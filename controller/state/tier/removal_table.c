@@ -145,7 +145,7 @@ static void holding_move_start(struct holding *holding, const struct alter_parti
     const int64_t committed = present.leader_epoch == wanted->leader_epoch ? present.offset : 0;
     const enum removal_cause cause = (enum removal_cause)wanted->cause;
     const bool manual = removal_is_manual(cause) && wanted->time_ms > 0;
-    struct removal *last = holding->count > 0 ? &holding->held[holding->count - 1] : NULL;
+    struct removal *last = &holding->held[holding->count > 0 ? holding->count - 1 : 0];
     const struct removal next = {.cause = cause,
                                  .time_ms = manual ? wanted->time_ms : decision->now_ms,
                                  .start = int64_max(wanted->removed_from, committed),
@@ -163,7 +163,7 @@ static void holding_move_start(struct holding *holding, const struct alter_parti
         !tier_was_used(decision->image, holding->partition.topic_id)) {
         return;
     }
-    if (last != NULL && last->cause == cause && last->start < last->end && last->end == next.start &&
+    if (holding->count > 0 && last->cause == cause && last->start < last->end && last->end == next.start &&
         (!manual || last->time_ms == next.time_ms)) {
         last->end = next.end;
     } else {

@@ -29,6 +29,7 @@ struct compaction_job {
     struct compaction_slot *place;
     struct partition_log *log; /* only for the loop; NULL: the log has left its loop */
     bool cancelled;            /* atomic */
+    bool map_is_full;          /* the keys of later records are left to the next compaction */
     struct log_files files;    /* with the job's own file cache and copy of the path */
     struct compact_rules rules;
     struct transaction_outcomes outcomes;
@@ -61,7 +62,6 @@ struct compaction_job {
     bool changed;        /* the target differs from its source */
     int32_t leader_epoch; /* of the last batch that was rewritten; at least 0, which no epoch precedes */
     struct buffer unwritten; /* batches of the target that are not in its file yet */
-    bool map_is_full; /* the keys of later records are left to the next compaction */
     uint64_t bytes_before;
     uint64_t bytes_after;
     uint64_t moved;         /* bytes that the last slice read and wrote, until they are charged to the throttle */
