@@ -114,7 +114,7 @@ static void the_policy_decides_whether_limits_delete(void **state)
     assert_null(strstr(f->preview.warning, "backed up"));
     describe(f, "remote.backup.enable", "true", TOPIC_CONFIG_FROM_TOPIC);
     (void)change(f, "cleanup.policy", "compact");
-    assert_warns(f, "They are backed up first");
+    assert_warns(f, "until a backup has them");
     describe(f, "cleanup.policy", "compact", TOPIC_CONFIG_FROM_TOPIC);
     (void)change(f, "retention.ms", "7");
     assert_null(f->preview.warning);
