@@ -342,7 +342,9 @@ static void partition_describe(const struct partition *partition, struct buffer 
     row.leader_epoch = partition->role.leader_epoch;
     if (partition->state == PARTITION_ONLINE) {
         row.start_offset = partition_start_offset(partition);
-        row.end_offset = partition_end_is_known(partition) ? partition->high_watermark : -1;
+        /* The records that a reversal is about to discard would hide the lag. */
+        row.end_offset =
+            partition_end_is_known(partition) && !partition_has_doomed_tail(partition) ? partition->high_watermark : -1;
     }
     if (partition->state == PARTITION_ONLINE && partition->role.mirror.first_own_epoch > 0) {
         const int64_t local_end = partition_copied_end(partition);
