@@ -245,6 +245,24 @@ static void closed_segments_of_class_memory_are_synced_later(void **state)
     assert_int_equal(partition_log_durable_end(world->log), 16);
 }
 
+/* A recovery point at the log start offset would make the segment's unsynced head count as damage. */
+static void a_killed_process_leaves_trimmed_records_unsynced(void **state)
+{
+    struct world *world = *state;
+
+    world->config.durability = DURABILITY_MEMORY;
+    world_open(world, false);
+    world_fill(world, 20, 120);
+    assert_int_equal(partition_log_delete_before(world->log, 3, 20), STATUS_OK);
+    world_work(world);
+    world->log_start = 3;
+    world_crash(world, MEMORY_CRASH_KILLS);
+    world->kept = true;
+    world_open(world, false);
+    assert_int_equal(partition_log_start_offset(world->log), 3);
+    assert_int_equal(partition_log_durable_end(world->log), 0);
+}
+
 static void closed_segments_of_other_classes_are_synced_at_once(void **state)
 {
     struct world *world = *state;
@@ -687,6 +705,7 @@ int test_retention(void)
         LOG_TEST(on_a_full_disk_files_go_without_being_renamed),
         LOG_TEST(a_reader_keeps_its_slice_while_the_segment_goes),
         LOG_TEST(closed_segments_of_class_memory_are_synced_later),
+        LOG_TEST(a_killed_process_leaves_trimmed_records_unsynced),
         LOG_TEST(closed_segments_of_other_classes_are_synced_at_once),
         LOG_TEST(a_class_that_becomes_stricter_has_closed_segments_synced),
         LOG_TEST(a_trimmed_log_is_not_doubted_once_its_deleted_files_are_gone),
