@@ -135,3 +135,12 @@ size_t tier_removals_of(const struct image *image, struct removal_scope scope, s
     *named = all;
     return kept;
 }
+
+bool tier_policy_changed(const struct image *image, struct topic_partition partition, int64_t first_policy,
+                         int64_t policy)
+{
+    const int64_t known = tier_copy_list(image, partition).policy;
+    const int64_t former = known != 0 ? known : first_policy;
+
+    return former != 0 && former != policy;
+}

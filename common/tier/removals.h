@@ -87,6 +87,11 @@ size_t tier_removals_of(const struct image *image, struct removal_scope scope, s
 /* The part of a removal that a partition of a restored topic gets. False: it gets none. */
 bool tier_restored_removal(const struct image *image, struct topic_partition partition, struct removal *removal);
 
+/* Whether `policy`, a digest of the retention and compaction settings, differs from that of the partition's newest
+ * backup or, before the first backup, from the earliest one that the leader has seen. */
+bool tier_policy_changed(const struct image *image, struct topic_partition partition, int64_t first_policy,
+                         int64_t policy);
+
 /* What `status` shows until the store is repaired. */
 enum backup_notice {
     NOTICE_DAMAGED,  /* an object of a backup is missing or damaged */

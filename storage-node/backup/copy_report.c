@@ -69,6 +69,20 @@ static bool lacks_held_records(const struct shard *shard, const struct copy_targ
     return false;
 }
 
+/* Whether compaction is about to follow changed settings, although no backup has the records from before the change. */
+static bool compacts_early(const struct copy_schedule *schedule, const struct copy_target *target,
+                           const struct partition *partition)
+{
+    const struct shard *shard = schedule->backups->shard;
+    const struct string topic = string_of(partition->topic->name);
+
+    return partition->topic->log.compact && schedule->backups->needs_room(shard, partition) &&
+           tier_policy_changed(shard->image, target->key, partition->topic->first_policy, partition->topic->policy) &&
+           tier_notice_of(shard->image, NOTICE_GIVEN_UP, topic, partition->index).data == NULL &&
+           partition_log_compaction_need(partition->log, env_wall_ms(shard->env), partition->high_watermark) ==
+               COMPACTION_NOW;
+}
+
 void copy_target_report(const struct copy_schedule *schedule, struct copy_target *target,
                         const struct partition *partition)
 {
@@ -80,6 +94,7 @@ void copy_target_report(const struct copy_schedule *schedule, struct copy_target
                                         .leader_epoch = target->leader_epoch,
                                         .request = -1,
                                         .was_cut = lacks_held_records(shard, target, partition),
+                                        .compacts_early = compacts_early(schedule, target, partition),
                                         .local_start = partition_log_start_offset(partition->log)};
 
     target->found_damage = target->found_damage && tier_notice_of(shard->image, NOTICE_DAMAGED,
@@ -107,7 +122,7 @@ void copy_target_report(const struct copy_schedule *schedule, struct copy_target
         report.cut_epoch = target->listed.cut_epoch;
         report.cut_offset = partition->role.mirror.cut_offset;
     }
-    if (report.request == 0 || report.found_damage || report.log_start > 0 || report.was_cut ||
+    if (report.request == 0 || report.found_damage || report.log_start > 0 || report.was_cut || report.compacts_early ||
         (partition->role.holds_removed && (target->erase || partition->role.held_start < report.local_start))) {
         tier_send_backup_report(shard, &report);
     }

@@ -515,6 +515,20 @@ bool copies_may_be_erased(const struct image *image, struct uuid topic_id)
            !tier_is_being_restored(image, topic_id);
 }
 
+/* Whether a removal that is still offered may be in a backup of the cluster from which this one was restored. */
+static bool upload_inherits_removal(const struct copy_upload *upload)
+{
+    struct removal listed;
+
+    for (size_t i = 0; tier_removal_at(upload->shard->image, upload->partition, REMOVALS_LISTED, i, &listed); i++) {
+        if (listed.listed_ms >= upload->expired_ms && listed.start < listed.end &&
+            (upload->history->copy_count == 0 || listed.backup_ms < upload->listed.oldest_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void upload_find_inherited(struct copy_upload *upload)
 {
     const struct image *image = upload->shard->image;
@@ -525,7 +539,8 @@ static void upload_find_inherited(struct copy_upload *upload)
         const struct store_name folder = store_folder_of_partition(&former);
 
         if (uuid_equal(former.cluster, own->cluster) ? !uuid_equal(former.topic, own->topic)
-                                                     : image_old_cluster_is_gone(image)) {
+                                                     : image_old_cluster_is_gone(image) &&
+                                                           !upload_inherits_removal(upload)) {
             buffer_append(&upload->inherited, &folder, sizeof(folder));
         }
     }

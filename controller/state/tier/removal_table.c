@@ -196,11 +196,13 @@ static int64_t backup_retention_ms(const struct decision *decision, const struct
         .image = decision->image, .config = decision->config, .broker_id = -1, .topic = topic_image_name(topic)});
 }
 
-/* The backups from before an undelete are in another folder, and a report has room only for the newest ones. */
+/* The backups from before an undelete or a restore of the cluster are in another folder, and a report has room only
+ * for the newest ones. */
 static bool backup_is_gone(const struct holding *holding, const struct tier_backup_report *report, int64_t backup_ms)
 {
     if (backup_ms < report->oldest_ms) {
-        return tier_kept_copies_expiry(holding->decision->image, holding->partition.topic_id) < 0;
+        return tier_kept_copies_expiry(holding->decision->image, holding->partition.topic_id) < 0 &&
+               uuid_is_zero(image_former_cluster_at(holding->decision->image, 0));
     }
     for (int32_t i = 0; i < report->copies_count; i++) {
         if (report->copies[i].written_ms <= backup_ms) {
@@ -234,11 +236,8 @@ static bool review_listed(const struct holding *holding, const struct tier_backu
 
 bool removal_table_policy_changed(const struct image *image, const struct tier_backup_report *report)
 {
-    const struct topic_partition partition = {report->topic_id, report->partition_index};
-    const int64_t known = tier_copy_list(image, partition).policy;
-    const int64_t former = known != 0 ? known : report->first_policy;
-
-    return former != 0 && former != report->policy;
+    return tier_policy_changed(image, (struct topic_partition){report->topic_id, report->partition_index},
+                               report->first_policy, report->policy);
 }
 
 /* Compaction and a reversal wait for their backup, so their removals are listed at once. */
@@ -296,6 +295,10 @@ void removal_table_note_report(const struct decision *decision, const struct top
     }
     if (has_backup) {
         list_awaited(&holding, report, has_reversal);
+    }
+    if (report->compacts_early && holding.given_up_end == 0) {
+        tier_notice_store(decision->records, decision->image, NOTICE_GIVEN_UP, topic_image_name(topic),
+                          report->partition_index, STRING("those that compaction has replaced"));
     }
     holding_save(&holding);
 }

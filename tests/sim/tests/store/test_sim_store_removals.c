@@ -356,6 +356,21 @@ static void compaction_after_a_change_waits_for_a_backup_on_every_replica(void *
     expect_log(rig, "old", 3, 0, 7);
 }
 
+static void a_disk_that_needs_the_room_is_compacted_and_says_so(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    set_store_down(site, true);
+    fill_disks(rig, 96);
+    sim_run_for(site->world, 5 * SETTLE_NS);
+    configure(rig, CONFIG_TOPIC, "orders", "segment.ms", "1000");
+    configure(rig, CONFIG_TOPIC, "orders", "cleanup.policy", "compact");
+    sim_run_for(site->world, 400 * NS_PER_SECOND);
+    assert_int_equal(partition_log_compacted_end(leader_of(rig, "orders")->log), 7);
+    assert_true(reports(rig, "removed_without_backup", "removed records of orders-0 (those that compaction "));
+}
+
 /* Sixty checks of the retention remove records, in the minute after a change. */
 static void continuous_expiry_causes_few_backups(void **state)
 {
@@ -712,6 +727,7 @@ int main(void)
         TEST(trims_inside_one_batch_are_restored_without_overlap),
         TEST(routine_trims_cause_one_backup_an_hour),
         TEST(compaction_after_a_change_waits_for_a_backup_on_every_replica),
+        cmocka_unit_test_setup_teardown(a_disk_that_needs_the_room_is_compacted_and_says_so, setup_watched, teardown),
         TEST(continuous_expiry_causes_few_backups),
         TEST(a_transaction_that_commits_after_a_trim_is_restored_as_committed),
         TEST(a_transaction_that_aborts_after_a_trim_is_restored_as_aborted),
