@@ -309,6 +309,25 @@ static void judge_limits(struct findings *findings, const struct describe_cluste
     }
 }
 
+static void judge_write_path(struct findings *findings, const struct describe_cluster_response_self_log_dirs *directory)
+{
+    const bool rounds = directory->write_path == WRITE_PATH_ROUNDS;
+
+    if (!directory->write_ahead_log || (!rounds && directory->write_path != WRITE_PATH_WAL)) {
+        return;
+    }
+    const struct string rates =
+        directory->wal_per_second > 0 && directory->rounds_per_second > 0
+            ? arena_format(&findings->arena, "the write-ahead log carries about %.0f MB/s and rounds %.0f MB/s",
+                           (double)directory->wal_per_second / 1e6, (double)directory->rounds_per_second / 1e6)
+            : STRING("the two paths have not been compared yet");
+
+    add_measurement(findings, false, PROBLEM_DISK_SATURATED, "write_path",
+                    arena_format(&findings->arena, "busy partitions in %.*s are synced %s; %.*s",
+                                 STRING_ARGS(directory->path), rounds ? "in rounds" : "through the write-ahead log",
+                                 STRING_ARGS(rates)));
+}
+
 static void judge_disk_load(struct findings *findings, const struct describe_cluster_response_self_log_dirs *directory)
 {
     const bool saturated = directory->saturation_percent >= DISK_SATURATED_PERCENT;
@@ -323,6 +342,7 @@ static void judge_disk_load(struct findings *findings, const struct describe_clu
                                      stored / 1e6, (double)directory->written_per_second / stored,
                                      directory->saturation_percent));
     }
+    judge_write_path(findings, directory);
     if (directory->latency_us > 0) {
         const struct string rate =
             directory->rate_per_second >= DISK_REPORTED_BYTES_PER_SECOND

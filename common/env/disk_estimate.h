@@ -5,6 +5,8 @@
 #ifndef ENV_DISK_ESTIMATE_H
 #define ENV_DISK_ESTIMATE_H
 
+#include "common/env/write_path.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,6 +20,7 @@ struct disk_estimate {
     _Atomic uint32_t saturation_percent; /* of the last seconds, in which writes waited far longer than the latency */
     _Atomic uint64_t slow_until_ns;      /* until then: a recent durable write could have stalled a loop */
     _Atomic uint64_t queued_until_ns;    /* until then: a write has just waited far longer than the latency */
+    struct write_path path;
     /* The remaining members are private. */
     _Atomic uint64_t backlog_ns;
     _Atomic uint64_t backlog_until_ns;

@@ -11,7 +11,7 @@ millrace_library(partition_log
         recovery/recovery_kept.c recovery/wal_replay.c segment/backfill.c segment/batch_cursor.c segment/cold_read.c
         segment/file_cache.c segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c
         segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c wal/wal_pins.c
-        wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c wal/disk_load.c wal/wal_gate.c
+        wal/wal_checkpointer.c wal/wal_file.c wal/wal_witness.c wal/wal_writer.c wal/disk_load.c
         directory/space_reserve.c directory/partition_files.c
         directory/tail_directory.c
         log_damage.c log_read_check.c log_start_mark.c recovery/recovery_damage.c segment/device_reader.c

@@ -104,11 +104,6 @@ static enum disk_class log_class(const struct partition_log *log)
     return log->member.floods ? DISK_CLASS_FLOOD : DISK_CLASS_COMMIT;
 }
 
-uint64_t log_round_duration_ns(const struct partition_log *log)
-{
-    return log->offload.pace != NULL ? log->offload.pace->round_ns[log_class(log)] : 0;
-}
-
 static struct lap_limits lap_limits(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns)
 {
     const uint32_t share = disk_queue_share(queue, class);

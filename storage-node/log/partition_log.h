@@ -27,7 +27,6 @@
 #include "storage-node/log/producers/producer_view.h"
 #include "storage-node/log/segment/log_slice.h"
 #include "storage-node/log/wal/disk_load.h"
-#include "storage-node/log/wal/wal_gate.h"
 
 struct batch_header;
 struct buffer;
@@ -139,7 +138,6 @@ struct disk_pace {
     uint64_t grown;            /* bytes by which files have become longer since ... */
     uint64_t growing_ns;       /* ... this moment */
     struct disk_load load;
-    struct wal_gate gate;
     /* These belong to log_round.c. */
     struct log_round *rounds[3]; /* by enum disk_class; NULL: none is in progress */
     uint64_t round_ns[3];        /* the duration of the last one */

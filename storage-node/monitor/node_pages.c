@@ -144,6 +144,16 @@ static void write_disk_load(const struct node_view *view, struct exposition *out
     for (size_t i = 0; i < view->directory_count; i++) {
         exposition_count(out, &rows[i].path, 1, view->estimates[i]->bytes_per_second);
     }
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_write_path",
+                      "1 for the path that a flood of small batches takes now: rounds, write_ahead_log, or calm if "
+                      "there is no flood.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        for (enum write_path_state state = 0; state < WRITE_PATH_STATES; state++) {
+            const struct metric_label labels[] = {rows[i].path, {"path", string_of(write_path_state_name(state))}};
+
+            exposition_count(out, labels, ARRAY_COUNT(labels), state == view->write_paths[i]);
+        }
+    }
 }
 
 static void write_directories(const struct node_view *view, struct exposition *out)

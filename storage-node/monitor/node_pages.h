@@ -24,6 +24,7 @@ struct node_view {
     size_t listener_count;
     const struct directory_metrics *directories;
     const struct disk_estimate *estimates[REPLICA_DIRECTORIES_MAX]; /* of those */
+    enum write_path_state write_paths[REPLICA_DIRECTORIES_MAX];
     size_t directory_count;
 };
 

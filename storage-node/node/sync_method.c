@@ -90,6 +90,9 @@ void sync_method_report(const struct node *node, struct rpc_request *request)
             .saturation_percent = (int8_t)estimate->saturation_percent,
             .latency_us = (int64_t)(estimate->latency_ns / 1000),
             .rate_per_second = (int64_t)estimate->bytes_per_second,
+            .write_path = (int8_t)write_path_state(&estimate->path, env_now_ns(node->env)),
+            .wal_per_second = (int64_t)estimate->path.wal_rate,
+            .rounds_per_second = (int64_t)estimate->path.rounds_rate,
             .reason = string_of(reason != NULL ? reason : REASON_USED)};
     }
 }

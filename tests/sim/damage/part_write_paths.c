@@ -13,12 +13,12 @@
 
 #define PATH_SITUATIONS                                                                                                \
     "power cut in the write-ahead log", "power cut on leaving the write-ahead log", "power cut while a sync gathers",  \
-        "power cut in a round's sync", "power cut on entering the write-ahead log",                           \
-        "power cut in a round's lap"
+        "power cut in a round's sync", "power cut on entering the write-ahead log", "power cut in a round's lap",      \
+        "power cut in a flood of the write-ahead log"
 
 SITUATIONS(PATH_SITUATIONS);
 
-enum path { PATH_LOGGED, PATH_LEAVING, PATH_GATHERING, PATH_DIRECT, PATH_ENTERING, PATH_SLICES, PATH_NONE };
+enum path { PATH_LOGGED, PATH_LEAVING, PATH_GATHERING, PATH_DIRECT, PATH_ENTERING, PATH_SLICES, PATH_FLOOD, PATH_NONE };
 
 struct write_paths {
     struct scene *scene;
@@ -32,7 +32,9 @@ static enum path path_of(const struct partition_log *log)
 {
     if (wal_client_waits(&log->wal.client)) {
         if (log->wal.direct_end <= log->sync.durable_end) {
-            return PATH_LOGGED;
+            return log_is_heavy(log) && disk_queue_estimate(log_disk_queue(log))->path.state == WRITE_PATH_WAL
+                       ? PATH_FLOOD
+                       : PATH_LOGGED;
         }
         return log->wal.direct_end < log->written_end ? PATH_ENTERING : PATH_LEAVING;
     }
@@ -88,8 +90,9 @@ static void write_paths_shape(struct scene *scene, void *state)
     (void)scene;
     (void)state;
     thresholds_shrink("wal.busy_bytes");
-    thresholds_shrink("wal.gate_ms");
-    thresholds_shrink("wal.hold_ms");
+    thresholds_shrink("write_path.period_ms");
+    thresholds_shrink("write_path.wal_periods");
+    thresholds_shrink("write_path.losses");
     thresholds_shrink("disk_queue.slice_bytes");
 }
 

@@ -130,7 +130,7 @@ static struct wal_world *start_flood(size_t count)
     send_burst(node, 200);
     send_burst(node, 10);
     send_burst(node, 10);
-    assert_true(pace.gate.closed);
+    assert_true(write_path_state(&disk_queue_estimate(queue_of(node))->path, node->world->now_ns) == WRITE_PATH_ROUNDS);
     return node;
 }
 
@@ -181,10 +181,29 @@ static void a_partition_returns_to_the_write_ahead_log_after_a_flood(void **stat
     const uint64_t entries = node->counts.entries;
 
     (void)state;
-    wal_world_wait(node, 200);
+    wal_world_wait(node, 1000);
     append_to_all(node, BATCH);
     wal_world_work(node);
     assert_all_acknowledged(node);
+    assert_int_equal(node->counts.entries, entries + node->count);
+    finish(node);
+}
+
+static void a_partition_that_calms_down_in_a_flood_is_light_after_two_syncs(void **state)
+{
+    struct wal_world *node = start_flood(2);
+    const uint64_t entries = node->counts.entries;
+
+    (void)state;
+    for (uint64_t i = 0; i < 3; i++) {
+        assert_int_equal(node->counts.entries, entries);
+        append_to_all(node, BATCH);
+        wal_world_work(node);
+        node->world->now_ns += 10 * NS_PER_MS;
+        env_fire_timers(&node->world->env, node->world->now_ns);
+        wal_world_work(node);
+        assert_all_acknowledged(node);
+    }
     assert_int_equal(node->counts.entries, entries + node->count);
     finish(node);
 }
@@ -561,6 +580,7 @@ int main(void)
         cmocka_unit_test(a_producers_window_shares_one_sync_of_each_segment),
         cmocka_unit_test(a_window_that_stays_incomplete_is_synced_soon),
         cmocka_unit_test(a_partition_returns_to_the_write_ahead_log_after_a_flood),
+        cmocka_unit_test(a_partition_that_calms_down_in_a_flood_is_light_after_two_syncs),
         cmocka_unit_test(a_writer_that_waits_for_each_batch_stays_in_the_write_ahead_log),
         cmocka_unit_test(syncs_share_a_worker_only_while_they_share_a_commit),
         cmocka_unit_test(a_light_writer_passes_a_round),

@@ -1,0 +1,53 @@
+/* Chooses the path on which a log directory's heavy partitions become durable (docs/decisions/0091-writing-once.md).
+ * No I/O.
+ *
+ * The write-ahead log writes each byte twice, but needs one sync for all partitions. Rounds write each byte once, but
+ * need a sync for each partition. Which carries more depends on the disk and on the load, so both are measured:
+ *
+ *     calm: the write-ahead log --- writes queue for a period ---> flood: rounds  <--- the other path has carried more,
+ *       ^                                                                    ^ |       or its turn has come
+ *       |                                                                    | v
+ *       +------------------- a period without queued writes ---------- flood: the write-ahead log
+ *
+ * The choice cannot lose a record, because each path is durable by itself and a log may change between them at any
+ * write. All loops share one choice, without a lock. The loop that ends a period makes the decision. */
+#ifndef ENV_WRITE_PATH_H
+#define ENV_WRITE_PATH_H
+
+#include <stdint.h>
+
+/* The values are sent. */
+enum write_path_state {
+    WRITE_PATH_CALM,   /* no writes queue, and all use the write-ahead log */
+    WRITE_PATH_ROUNDS, /* a flood: heavy partitions sync their own segments */
+    WRITE_PATH_WAL,    /* a flood that stays in the write-ahead log */
+    WRITE_PATH_STATES
+};
+
+/* Starts zeroed. Times are monotonic nanoseconds. */
+struct write_path {
+    /* The bytes per second that each path is thought to carry. That of the rounds is 0 until a flood has measured it,
+     * and is valid only for that flood's load. */
+    _Atomic uint64_t wal_rate;
+    _Atomic uint64_t rounds_rate;
+    /* The remaining members are private. */
+    _Atomic enum write_path_state state;
+    _Atomic bool settled;           /* the current period has no backlog that the other path has left */
+    _Atomic uint32_t wal_periods;   /* of a flood, since the write-ahead log's turn began */
+    _Atomic uint32_t round_periods; /* of all floods, since the write-ahead log's last turn */
+    _Atomic uint32_t losses;        /* of its turns in a row */
+    _Atomic uint64_t last_rate;     /* of the previous period, if it was calm */
+    /* The current period. */
+    _Atomic uint64_t began_ns;
+    _Atomic uint64_t bytes;
+    _Atomic uint64_t queued_bytes;
+};
+
+/* Counts a write that the write-ahead log could take. `queued`: its log is heavy by this write, or the disk has a
+ * queue. Any thread may call these functions. */
+void write_path_note(struct write_path *path, uint32_t size, bool queued, uint64_t now_ns);
+enum write_path_state write_path_state(const struct write_path *path, uint64_t now_ns);
+/* In lower case, with underscores. */
+const char *write_path_state_name(enum write_path_state state);
+
+#endif
