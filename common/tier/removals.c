@@ -5,6 +5,7 @@
 #include "common/base/buffer.h"
 #include "common/base/integers.h"
 #include "common/env/env.h"
+#include "common/tier/earlier_copies.h"
 #include "common/trace/utc.h"
 
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "storage-node/backup/copy_target.h"
+#include "storage-node/log/compaction/compaction.h"
 #include "storage-node/tier/tier.h"
 
 /* The metadata has a list if it has that list's time, so each one gets a later time than the one before. */

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/config/cluster/topic_config.h"
+#include "common/metadata/restore.h"
 #include "common/tier/stored.h"
 
 #include "wire/alter_partition.h"
