@@ -5,6 +5,7 @@
 #include "common/wire/error.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 const struct describe_configs_response_results *configs_describe(struct server *server, int8_t type, struct string name,
                                                                  struct string *keys, int32_t count,
@@ -16,6 +17,15 @@ const struct describe_configs_response_results *configs_describe(struct server *
     const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, reply);
 
     return body != NULL && body->results_count == 1 ? &body->results[0] : NULL;
+}
+
+int64_t configs_number(const struct describe_configs_response_results *result, const char *key)
+{
+    const struct string value = configs_value(result, key);
+    char text[24];
+
+    snprintf(text, sizeof(text), "%.*s", (int)value.size, value.data != NULL ? value.data : "");
+    return strtoll(text, NULL, 10);
 }
 
 /* The topic that a denial of the change refers to: the topic itself, or a group's new dead-letter topic. */

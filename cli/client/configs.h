@@ -23,6 +23,8 @@ const struct describe_configs_response_results *configs_describe(struct server *
                                                                  struct reply *reply);
 /* Null if the result is an error, or lacks the key. */
 struct string configs_value(const struct describe_configs_response_results *result, const char *key);
+/* The same as a number; 0 if there is none. */
+int64_t configs_number(const struct describe_configs_response_results *result, const char *key);
 /* Changes the settings of one resource. False after an error line "cannot WHAT: ...". */
 bool configs_alter(struct server *server, const char *what,
                    struct incremental_alter_configs_request_resources *resource, bool validate_only);

@@ -10,6 +10,8 @@
 #define AT_PRODUCER_ID 43
 #define AT_PRODUCER_EPOCH 51
 #define AT_BASE_SEQUENCE 53
+/* A share group gives a whole batch to one consumer, so a widened one has no more than a Java consumer polls. */
+#define WIDE_RECORDS_MAX 500
 
 struct producer_options producer_options_default(void)
 {
@@ -31,8 +33,22 @@ void producer_init(struct producer *producer, const struct producer_options *opt
     *producer = (struct producer){.options = *options, .sticky = -1, .producer_id = PRODUCER_ID_NONE};
     producer->batch_limit =
         options->batch_size < options->request_size_max ? options->batch_size : options->request_size_max;
+    producer->batch_reach = producer->batch_limit;
     prng_init(&producer->prng, seed);
     producer->compression = compression_context_create();
+}
+
+void producer_widen_batches(struct producer *producer, size_t bytes)
+{
+    const size_t reach = bytes < producer->options.request_size_max ? bytes : producer->options.request_size_max;
+
+    producer->batch_reach = reach > producer->batch_limit ? reach : producer->batch_limit;
+}
+
+/* The size at which a batch with so many records is closed. */
+static size_t limit_for(const struct producer *producer, int32_t records)
+{
+    return records < WIDE_RECORDS_MAX ? producer->batch_reach : producer->batch_limit;
 }
 
 static struct producer_batch *batch_of(struct list *link)
@@ -132,9 +148,10 @@ int32_t producer_choose(struct producer *producer, struct bytes key)
     if (placed != PARTITIONER_ANYWHERE) {
         return placed;
     }
-    if (producer->sticky < 0 || producer->sticky_size >= producer->options.batch_size) {
+    if (producer->sticky < 0 || producer->sticky_size >= limit_for(producer, producer->sticky_count)) {
         producer->sticky = choose_sticky(producer);
         producer->sticky_size = 0;
+        producer->sticky_count = 0;
     }
     return producer->sticky;
 }
@@ -174,7 +191,8 @@ static struct producer_batch *batch_for(struct producer *producer, struct produc
 {
     struct producer_batch *batch = list_empty(&partition->queued) ? NULL : batch_of(partition->queued.previous);
 
-    if (batch != NULL && !batch->closed && batch_builder_size(&batch->builder) + size > producer->batch_limit) {
+    if (batch != NULL && !batch->closed &&
+        batch_builder_size(&batch->builder) + size > limit_for(producer, batch->record_count)) {
         batch_close(batch);
     }
     return batch == NULL || batch->closed ? open_batch(producer, partition, now_ns) : batch;
@@ -207,8 +225,9 @@ enum status producer_add(struct producer *producer, int32_t index, const struct 
     producer->pending++;
     if (index == producer->sticky && record->key.data == NULL) {
         producer->sticky_size += size;
+        producer->sticky_count += producer->sticky_count < WIDE_RECORDS_MAX;
     }
-    if (batch_builder_size(&batch->builder) >= producer->batch_limit) {
+    if (batch_builder_size(&batch->builder) >= limit_for(producer, batch->record_count)) {
         batch_close(batch);
     }
     return STATUS_OK;

@@ -74,11 +74,13 @@ struct producer {
     struct compression_context *compression;
     int32_t sticky; /* where records without key go at the moment, -1: to be chosen */
     size_t sticky_size;
+    int32_t sticky_count;
     int64_t producer_id; /* -1: none yet */
     int16_t producer_epoch;
     bool identity_spent;
     bool flushing;       /* no linger: the input has ended */
-    size_t batch_limit;  /* batches are closed at this size */
+    size_t batch_limit;  /* batches are closed at this size, ... */
+    size_t batch_reach;  /* ... or at this one while they have few records */
     uint64_t next_serial;
     size_t memory;       /* bytes of all batches */
     int64_t pending;     /* records neither delivered nor failed */
@@ -90,6 +92,9 @@ struct producer {
 void producer_init(struct producer *producer, const struct producer_options *options, uint64_t seed);
 void producer_deinit(struct producer *producer);
 
+/* Lets batches of large records exceed batch.size, up to `bytes`, which the topic must accept. Each batch costs a
+ * request and a sync, which a single large record would otherwise pay alone. */
+void producer_widen_batches(struct producer *producer, size_t bytes);
 /* Topics only grow; leaders start unknown. */
 void producer_set_partition_count(struct producer *producer, int32_t count);
 /* PRODUCER_LEADER_NONE: nobody leads, its batches wait. */

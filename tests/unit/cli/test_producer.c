@@ -671,6 +671,34 @@ static void any_pattern_of_refusals_and_lost_answers_stores_nothing_twice(void *
     }
 }
 
+/* Returns the number of records in the first batch that 1,500 records of this size make. */
+static int32_t first_batch_of(struct fixture *fixture, size_t size, size_t reach)
+{
+    static const char value[1000];
+    const struct record_draft draft = {.timestamp = 5, .value = bytes_of(value, size)};
+    const struct producer_options with = options();
+    bool taken[PARTITIONS] = {false};
+
+    begin(fixture, &with);
+    producer_widen_batches(&fixture->producer, reach);
+    for (int i = 0; i < 1500; i++) {
+        const int32_t partition = producer_choose(&fixture->producer, BYTES_NULL);
+
+        assert_int_equal(producer_add(&fixture->producer, partition, &draft, fixture->now_ns), STATUS_OK);
+    }
+    const struct producer_batch *batch = producer_next(&fixture->producer, LEADER, fixture->now_ns, SIZE_MAX, taken);
+
+    assert_true(batch->record_count == 1 || batch->bytes.size <= reach);
+    return batch->record_count;
+}
+
+static void widened_batches_keep_to_the_topics_limit_and_to_500_records(void **state)
+{
+    assert_int_equal(first_batch_of(*state, 1000, 0), 1);
+    assert_int_equal(first_batch_of(*state, 1000, 10500), 10);
+    assert_int_equal(first_batch_of(*state, 1000, 900000), 500);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int test_producer(void)
@@ -681,6 +709,7 @@ int test_producer(void)
         TEST(one_request_takes_one_batch_of_each_partition),
         TEST(no_more_than_five_batches_of_a_partition_are_in_flight),
         TEST(a_retry_has_the_same_bytes_and_goes_first_and_alone),
+        TEST(widened_batches_keep_to_the_topics_limit_and_to_500_records),
         TEST(a_duplicate_counts_as_delivered),
         TEST(a_final_failure_spends_the_identity),
         TEST(a_new_identity_leaves_alone_what_may_be_stored),
