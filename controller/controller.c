@@ -40,6 +40,8 @@ struct door {
     struct listener *listener; /* NULL: closed */
 };
 
+#define HAND_OVER_POLL_NS (20 * NS_PER_MS)
+
 struct controller {
     struct env *env;
     struct controller_options options;
@@ -60,6 +62,7 @@ struct controller {
     bool closing;
     int closing_left;
     struct env_timer hand_over_timer;
+    uint64_t hand_over_until_ns;
     struct env_hook close_hook;
     struct env_hook closed_hook;
     void (*stopped)(void *context);
@@ -283,6 +286,7 @@ static void make_server(struct controller *controller)
 }
 
 static void close_now(void *context);
+static void await_successor(void *context);
 static void all_closed(void *context);
 
 enum status controller_create(struct env *env, const struct controller_options *options, struct controller **out,
@@ -297,7 +301,7 @@ enum status controller_create(struct env *env, const struct controller_options *
     controller->env = env;
     controller->options = *options;
     controller->creating = problem;
-    env_timer_init(&controller->hand_over_timer, close_now, controller);
+    env_timer_init(&controller->hand_over_timer, await_successor, controller);
     env_hook_init(&controller->close_hook, close_now, controller);
     env_hook_init(&controller->closed_hook, all_closed, controller);
     status = open_directory(controller, problem);
@@ -435,6 +439,19 @@ static void close_now(void *context)
     rpc_server_stop(controller->server, part_closed, controller);
 }
 
+/* When a whole cluster stops, the other voters leave too, and none can succeed this one. */
+static void await_successor(void *context)
+{
+    struct controller *controller = context;
+
+    if (env_now_ns(controller->env) >= controller->hand_over_until_ns ||
+        !quorum_has_connected_voter(controller->machine->quorum)) {
+        close_now(controller);
+    } else {
+        env_timer_start(controller->env, &controller->hand_over_timer, HAND_OVER_POLL_NS);
+    }
+}
+
 void controller_stop(struct controller *controller, void (*done)(void *context), void *context)
 {
     ASSERT(!controller->stopping);
@@ -445,8 +462,9 @@ void controller_stop(struct controller *controller, void (*done)(void *context),
     controller->stopped_context = context;
     if (controller->machine->active && members_voter_count(machine_members(controller->machine)) > 1) {
         /* The successor needs a few round trips, as in any election. If it is slower, an ordinary one follows. */
-        env_timer_start(controller->env, &controller->hand_over_timer,
-                        controller->machine->options.quorum.election_timeout_ms * NS_PER_MS);
+        controller->hand_over_until_ns =
+            env_now_ns(controller->env) + (controller->machine->options.quorum.election_timeout_ms * NS_PER_MS);
+        env_timer_start(controller->env, &controller->hand_over_timer, HAND_OVER_POLL_NS);
         quorum_resign(controller->machine->quorum);
     } else {
         env_at_turn_end(controller->env, &controller->close_hook);

@@ -451,6 +451,19 @@ void quorum_resign(struct quorum *quorum)
     quorum_perform(quorum);
 }
 
+bool quorum_has_connected_voter(const struct quorum *quorum)
+{
+    for (int i = 0; i < quorum->core.members.count; i++) {
+        const struct quorum_member *member = &quorum->core.members.list[i];
+        const struct quorum_peer *peer = quorum_peer_of(quorum, member->id);
+
+        if (member->votes && peer != NULL && peer->inbound != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Life. */
 
 /* An entry that names this directory id ends the abstention (core_abstains), so the id must not outlive its log. It is

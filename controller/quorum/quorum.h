@@ -196,6 +196,8 @@ void quorum_barrier(struct quorum *quorum, struct quorum_proposal *proposal);
 bool quorum_is_late(const struct quorum *quorum);
 /* A leader hands leadership to the voter that is most up to date (before a planned stop). Does nothing elsewhere. */
 void quorum_resign(struct quorum *quorum);
+/* Whether any other voter has a connection to this one. */
+bool quorum_has_connected_voter(const struct quorum *quorum);
 
 /* The newest members that this controller knows of, committed or not; none while it waits to join. Borrowed for the
  * turn. Everything outside this folder learns ids and addresses of controllers here. */
