@@ -324,6 +324,51 @@ bool group_positions_fetch_many(struct session *session, const struct string *gr
     return done;
 }
 
+static void batch_delete(struct group_batch *batch, struct server *coordinator, bool *deleted)
+{
+    struct string names[GROUPS_PER_REQUEST];
+    struct delete_groups_request request = {.groups_names = names};
+    struct reply reply;
+
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (batch->coordinators[i] == coordinator) {
+            batch->coordinators[i] = NULL;
+            names[request.groups_names_count++] = batch->names[i];
+        }
+    }
+    const struct delete_groups_response *body = server_query(coordinator, API_DELETE_GROUPS, &request, &reply);
+
+    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
+        const int32_t index = batch_index(batch, body->results[i].group_id, 0);
+
+        if (index >= 0 && body->results[i].error_code == ERROR_NONE) {
+            deleted[index] = true;
+        }
+    }
+    reply_deinit(&reply);
+}
+
+void groups_try_delete(struct session *session, const struct string *groups, size_t count, bool *deleted)
+{
+    struct server *node = count > 1 ? session_find_node(session) : NULL;
+
+    if (node == NULL || server_version(node, API_FIND_COORDINATOR) < FIND_MANY_VERSION) {
+        return;
+    }
+    for (size_t at = 0; at < count; at += GROUPS_PER_REQUEST) {
+        struct group_batch batch = {
+            .names = &groups[at],
+            .count = (int32_t)(count - at < GROUPS_PER_REQUEST ? count - at : GROUPS_PER_REQUEST)};
+
+        batch_find_coordinators(node, &batch);
+        for (int32_t i = 0; i < batch.count; i++) {
+            if (batch.coordinators[i] != NULL) {
+                batch_delete(&batch, batch.coordinators[i], &deleted[at]);
+            }
+        }
+    }
+}
+
 void group_positions_free(struct group_positions *positions)
 {
     for (size_t i = 0; i < positions->count; i++) {

@@ -18,6 +18,9 @@ bool transaction_call(struct session *session, struct string id, const char *wha
 
 /* Deletes a group without members. False after an error line; *code is Kafka's error. */
 bool group_delete(struct session *session, struct string group, int16_t *code);
+/* Deletes groups with one request for each coordinator, and sets their elements of `deleted`. It neither retries nor
+ * prints, so call group_delete for the others. */
+void groups_try_delete(struct session *session, const struct string *groups, size_t count, bool *deleted);
 
 /* The first error of any partition in an OffsetCommit response, for group_call. */
 int16_t group_commit_error(const void *response);

@@ -5,6 +5,8 @@
 #include "common/client/fetch.h"
 #include "common/wire/error.h"
 
+#include <stdlib.h>
+
 void offsets_measure(struct session *session, struct lag_query query)
 {
     struct session_flag done = {.env = session->env};
@@ -102,6 +104,39 @@ struct partition_offsets *offsets_find_now(struct session *session, const struct
     }
     options.patience_ms = OFFSETS_BRIEFLY_MS;
     fill(session, table, routes->partition_count, options);
+    return table;
+}
+
+struct partition_offsets *offsets_find_of_topics(struct session *session, const struct metadata_response_topics *topics,
+                                                 int32_t topic_count, size_t *count)
+{
+    struct buffer rows = {0};
+
+    for (const struct metadata_response_topics *topic = topics; topic < topics + topic_count; topic++) {
+        for (int32_t i = 0; i < topic->partitions_count && topic->name.data != NULL; i++) {
+            const struct partition_offsets row = {.topic = topic->name,
+                                                  .partition = topic->partitions[i].partition_index,
+                                                  .start = KAFKA_UNKNOWN,
+                                                  .end = KAFKA_UNKNOWN};
+
+            buffer_append(&rows, &row, topic->partitions[i].leader_id >= 0 ? sizeof(row) : 0);
+        }
+    }
+    struct partition_offsets *table = (void *)rows.data;
+    const size_t all = rows.size / sizeof(*table);
+
+    *count = 0;
+    if (all > 0) {
+        qsort(table, all, sizeof(*table), partition_offsets_compare);
+        /* A topic may be named twice. */
+        for (size_t i = 0; i < all; i++) {
+            if (*count == 0 || partition_offsets_compare(&table[*count - 1], &table[i]) != 0) {
+                table[(*count)++] = table[i];
+            }
+        }
+        (void)run_query(session, (struct offsets_options){.start = true, .end = true, .patience_ms = OFFSETS_BRIEFLY_MS},
+                        table, *count);
+    }
     return table;
 }
 

@@ -6,6 +6,7 @@
 #include "common/batch/consumer.h"
 #include "common/client/lag.h"
 #include "common/client/runner.h"
+#include "wire/metadata.h"
 
 /* How long leaders that do not respond are retried where an unknown offset is acceptable. It does not limit the wait
  * for a response. */
@@ -19,6 +20,10 @@ struct partition_offsets *offsets_find(struct session *session, struct routes *r
 /* The same for all partitions that can be asked now. The others have KAFKA_UNKNOWN. Never NULL; prints nothing. */
 struct partition_offsets *offsets_find_now(struct session *session, const struct routes *routes,
                                            struct offsets_options options);
+/* The start and end offsets of the topics' partitions that have a leader, in the order of partition_offsets_compare.
+ * It waits as briefly as offsets_find_now. The caller frees the *count rows; NULL: there are none. */
+struct partition_offsets *offsets_find_of_topics(struct session *session, const struct metadata_response_topics *topics,
+                                                 int32_t topic_count, size_t *count);
 /* Runs a lag query with the command's timeout for each request. */
 void offsets_measure(struct session *session, struct lag_query query);
 /* The session as a runner of common/client. The default timeout is the command's. Prints nothing. */

@@ -4,6 +4,7 @@
 #include "cli/client/groups.h"
 #include "cli/group/group_commands.h"
 #include "cli/group/group_list.h"
+#include "common/base/memory.h"
 #include "common/wire/error.h"
 
 #include <stdlib.h>
@@ -149,19 +150,28 @@ int group_delete_command(struct cli *cli)
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }
+    const size_t count = (size_t)cli->arguments.value_count;
+    struct string *names = memory_alloc_zero(count, sizeof(*names));
+    bool *gone = memory_alloc_zero(count, sizeof(*gone));
+
+    for (size_t i = 0; i < count; i++) {
+        names[i] = string_of(cli->arguments.values[i]);
+    }
+    groups_try_delete(session, names, count, gone);
     cli_list_begin(cli, "groups");
-    for (int i = 0; i < cli->arguments.value_count; i++) {
-        const struct string name = string_of(cli->arguments.values[i]);
-        int16_t error;
-        const bool deleted = group_delete(session, name, &error);
+    for (size_t i = 0; i < count; i++) {
+        int16_t error = ERROR_NONE;
+        const bool deleted = gone[i] || group_delete(session, names[i], &error);
 
         if (cli->json) {
-            show_deletion(&cli->writer, name, deleted, error);
+            show_deletion(&cli->writer, names[i], deleted, error);
         } else if (deleted) {
             cli_note("%s deleted", cli->arguments.values[i]);
         }
         code = deleted ? code : EXIT_FAILED;
     }
     cli_list_end(cli);
+    memory_free(gone);
+    memory_free(names);
     return code;
 }

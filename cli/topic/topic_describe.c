@@ -8,6 +8,7 @@
 #include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/topic/topic_health.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/tier/earlier_copies.h"
 #include "common/wire/error.h"
@@ -157,19 +158,25 @@ int topic_ls_command(struct cli *cli)
     return EXIT_DONE;
 }
 
-/* The start and end offsets, by partition; NULL if they were not asked for or are not to be had. */
-static struct partition_offsets *ask_range(struct cli *cli, const struct metadata_response_topics *topic)
-{
-    struct partition_offsets *range = NULL;
-    struct routes routes;
+/* What is asked for a batch of topics at once. */
+struct topic_details {
+    struct topic_health healths[TOPIC_HEALTH_BATCH];
+    bool has_offsets; /* they were asked for */
+    struct partition_offsets *offsets;
+    size_t offset_count;
+};
 
-    routes_init(&routes, topic->name);
-    if (arguments_has(&cli->arguments, "offsets") && routes_learn(cli->session, &routes, cli->timeout_ms) &&
-        routes.partition_count >= topic->partitions_count) {
-        range = offsets_find_now(cli->session, &routes, (struct offsets_options){.start = true, .end = true});
-    }
-    routes_deinit(&routes);
-    return range;
+/* NULL if offsets were not asked for. */
+static const struct partition_offsets *range_of(const struct topic_details *details, struct string topic, int32_t index)
+{
+    static const struct partition_offsets UNKNOWN = {.start = KAFKA_UNKNOWN, .end = KAFKA_UNKNOWN};
+    const struct partition_offsets key = {.topic = topic, .partition = index};
+    const struct partition_offsets *found =
+        details->offset_count > 0
+            ? bsearch(&key, details->offsets, details->offset_count, sizeof(key), partition_offsets_compare)
+            : NULL;
+
+    return found != NULL || !details->has_offsets ? found : &UNKNOWN;
 }
 
 static void json_tier_partition(struct json_writer *json, const struct tier_partition_status *status)
@@ -360,19 +367,17 @@ static void print_copies(struct cli *cli, const struct tier_backup_status *backu
 
 /* `mirror`, `tier` and `backup` are NULL where they do not apply. */
 static void describe_topic(struct cli *cli, const struct metadata_response_topics *topic,
+                           const struct topic_details *details, const struct topic_health *health,
                            const struct mirror_topic *mirror, const struct tier_topic_view *tier,
                            const struct tier_backup_status *backup)
 {
-    struct partition_offsets *range = ask_range(cli, topic);
-    struct topic_health health;
     char headings[160];
     char id[UUID_TEXT_SIZE + 1];
     struct table table;
 
-    topic_health_fetch(cli, topic, &health);
     snprintf(headings, sizeof(headings), "PARTITION> LEADER> EPOCH> REPLICAS IN-SYNC %sOFFLINE%s%s%s",
-             health.any_eligible ? "ELIGIBLE " : "", range != NULL ? " START> END>" : "",
-             range != NULL && tier != NULL ? " LOCAL-START> REMOTE-END>" : "",
+             health->any_eligible ? "ELIGIBLE " : "", details->has_offsets ? " START> END>" : "",
+             details->has_offsets && tier != NULL ? " LOCAL-START> REMOTE-END>" : "",
              tier != NULL ? " REMOTE> LOCAL> PENDING> OLDEST>" : "");
     table_init(&table, headings);
     uuid_format(topic->topic_id, id);
@@ -408,10 +413,8 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         (void)cli_print(buffer_bytes(&cli->text));
     }
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const int32_t index = topic->partitions[i].partition_index;
-        const bool measured = range != NULL && index >= 0 && index < topic->partitions_count;
-
-        partition_row(cli, &table, &topic->partitions[i], &health, measured ? &range[index] : NULL, tier);
+        partition_row(cli, &table, &topic->partitions[i], health,
+                      range_of(details, topic->name, topic->partitions[i].partition_index), tier);
     }
     if (cli->json) {
         json_end_array(&cli->writer);
@@ -423,11 +426,9 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
             print_copies(cli, backup);
         }
         tell_leaderless(topic);
-        tell_under_minimum(cli, topic, health.minimum);
+        tell_under_minimum(cli, topic, health->minimum);
         tell_upload_problem(tier);
     }
-    topic_health_deinit(&health);
-    memory_free(range);
 }
 
 /* Returns the report on whole copies, which lives in `reply`; NULL: there is none. */
@@ -461,6 +462,16 @@ static const struct tier_backup_status *backup_of(const struct tier_report *copi
     return NULL;
 }
 
+static void details_fetch(struct cli *cli, const struct metadata_response_topics *topics, int32_t count,
+                          struct topic_details *details)
+{
+    topic_health_fetch(cli, topics, count, details->healths);
+    if (details->has_offsets) {
+        memory_free(details->offsets);
+        details->offsets = offsets_find_of_topics(cli->session, topics, count, &details->offset_count);
+    }
+}
+
 int topic_describe_command(struct cli *cli)
 {
     struct server *server;
@@ -469,6 +480,7 @@ int topic_describe_command(struct cli *cli)
     struct tier_status tiering = {.first = NULL};
     struct reply copies_reply = {0};
     const struct tier_report *copies = NULL;
+    struct topic_details details = {.has_offsets = arguments_has(&cli->arguments, "offsets")};
     int code = EXIT_DONE;
     const struct metadata_response *body = ask_topics(cli, &reply, &server);
 
@@ -482,16 +494,22 @@ int topic_describe_command(struct cli *cli)
     cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct metadata_response_topics *topic = &body->topics[i];
+        struct topic_health *health = &details.healths[i % TOPIC_HEALTH_BATCH];
 
+        if (health == details.healths) {
+            details_fetch(cli, topic, (int32_t)int64_min(body->topics_count - i, TOPIC_HEALTH_BATCH), &details);
+        }
         if (topic->error_code != ERROR_NONE && topic->partitions_count == 0) {
             cli_topic_error("describe", topic->name, server->name, topic->error_code, STRING_NULL);
             code = EXIT_FAILED;
-            continue;
+        } else {
+            describe_topic(cli, topic, &details, health, mirror_of(&mirrors.view, topic->name),
+                           tier_view_find(&tiering.view, topic->topic_id), backup_of(copies, topic->topic_id));
         }
-        describe_topic(cli, topic, mirror_of(&mirrors.view, topic->name),
-                       tier_view_find(&tiering.view, topic->topic_id), backup_of(copies, topic->topic_id));
+        topic_health_deinit(health);
     }
     cli_list_end(cli);
+    memory_free(details.offsets);
     reply_deinit(&copies_reply);
     tier_status_deinit(&tiering);
     mirror_status_deinit(&mirrors);

@@ -2,25 +2,59 @@
 #include "cli/topic/topic_health.h"
 
 #include "cli/client/configs.h"
+#include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/client/offsets.h"
 #include "wire/describe_topic_partitions.h"
 #include "wire/list_partition_reassignments.h"
 
-#include <stdlib.h>
+/* Topics that are asked for together, and the result for each. */
+struct health_batch {
+    const struct metadata_response_topics *topics;
+    struct topic_health *healths;
+    int32_t count;
+};
 
-static void fetch_min_isr(struct server *server, struct string name, struct topic_health *health)
+/* NULL if the topic is not in the batch. */
+static struct topic_health *health_of(const struct health_batch *batch, struct string name)
+{
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (string_equal(batch->topics[i].name, name)) {
+            return &batch->healths[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_described(const struct metadata_response_topics *topic)
+{
+    return topic->name.data != NULL && topic->partitions_count > 0;
+}
+
+static void fetch_minimums(struct server *server, const struct health_batch *batch)
 {
     struct string key = STRING("min.insync.replicas");
+    struct describe_configs_request_resources resources[TOPIC_HEALTH_BATCH];
+    struct describe_configs_request request = {.resources = resources};
     struct reply reply;
-    const struct describe_configs_response_results *result =
-        configs_describe(server, RESOURCE_TOPIC, name, &key, 1, &reply);
 
-    if (result != NULL && result->configs_count == 1 && result->configs[0].value.data != NULL) {
-        char text[16] = {0};
-        const struct string value = result->configs[0].value;
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (is_described(&batch->topics[i])) {
+            resources[request.resources_count++] =
+                (struct describe_configs_request_resources){.resource_type = RESOURCE_TOPIC,
+                                                            .resource_name = batch->topics[i].name,
+                                                            .configuration_keys = &key,
+                                                            .configuration_keys_count = 1};
+        }
+    }
+    const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, &reply);
 
-        memcpy(text, value.data, value.size < sizeof(text) ? value.size : sizeof(text) - 1);
-        health->minimum = (int32_t)strtol(text, NULL, 10);
+    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
+        struct topic_health *health = health_of(batch, body->results[i].resource_name);
+
+        if (health != NULL) {
+            health->minimum = (int32_t)configs_number(&body->results[i], key.data);
+        }
     }
     reply_deinit(&reply);
 }
@@ -40,46 +74,68 @@ static void take_partition(const struct describe_topic_partitions_response_topic
     }
 }
 
-/* One page from partition `first` on; where the next begins, -1: that was the last. */
-static int32_t fetch_page(struct server *server, struct string name, int32_t first, struct topic_health *health)
+/* Reads the page at the request's cursor. Returns the response, which lives in `reply`, if another page follows. */
+static const struct describe_topic_partitions_response *
+fetch_page(struct server *server, const struct describe_topic_partitions_request *request,
+           const struct health_batch *batch, struct reply *reply)
 {
-    struct describe_topic_partitions_request_cursor cursor = {.topic_name = name, .partition_index = first};
-    struct describe_topic_partitions_request_topics topic = {.name = name};
-    struct describe_topic_partitions_request request;
-    struct reply reply;
-    int32_t next = -1;
+    const struct describe_topic_partitions_response *body =
+        server_query(server, API_DESCRIBE_TOPIC_PARTITIONS, request, reply);
 
-    describe_topic_partitions_request_init(&request);
-    request.topics_count = 1;
-    request.topics = &topic;
-    request.cursor = first > 0 ? &cursor : NULL;
-    if (server_call(server, API_DESCRIBE_TOPIC_PARTITIONS, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_topic_partitions_response *body = reply_body(&reply);
+    for (int32_t t = 0; body != NULL && t < body->topics_count; t++) {
+        struct topic_health *health = health_of(batch, body->topics[t].name);
 
-        for (int32_t i = 0; body->topics_count == 1 && i < body->topics[0].partitions_count; i++) {
-            take_partition(&body->topics[0].partitions[i], health);
-        }
-        if (body->next_cursor != NULL && body->next_cursor->partition_index > first) {
-            next = body->next_cursor->partition_index;
+        for (int32_t p = 0; health != NULL && p < body->topics[t].partitions_count; p++) {
+            take_partition(&body->topics[t].partitions[p], health);
         }
     }
-    reply_deinit(&reply);
-    return next;
+    return body != NULL && body->next_cursor != NULL ? body : NULL;
 }
 
-void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health)
+static void fetch_eligible(struct server *server, const struct health_batch *batch)
 {
-    struct server *server = session_find_node(cli->session);
-    int32_t first = 0;
+    struct describe_topic_partitions_request_topics topics[TOPIC_HEALTH_BATCH];
+    struct describe_topic_partitions_request_cursor cursor = {.topic_name = STRING("")};
+    struct describe_topic_partitions_request request;
 
-    *health = (struct topic_health){.count = topic->partitions_count};
-    health->eligible = memory_alloc_zero((size_t)topic->partitions_count + 1, sizeof(*health->eligible));
-    if (server == NULL) {
-        return;
+    describe_topic_partitions_request_init(&request);
+    request.topics = topics;
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (is_described(&batch->topics[i])) {
+            topics[request.topics_count++] =
+                (struct describe_topic_partitions_request_topics){.name = batch->topics[i].name};
+        }
     }
-    fetch_min_isr(server, topic->name, health);
-    while (first >= 0 && server_version(server, API_DESCRIBE_TOPIC_PARTITIONS) >= 0) {
-        first = fetch_page(server, topic->name, first, health);
+    /* A request without topics would describe all. */
+    for (bool more = request.topics_count > 0; more; request.cursor = &cursor) {
+        struct reply reply;
+        const struct describe_topic_partitions_response *page = fetch_page(server, &request, batch, &reply);
+        const struct topic_health *next = page != NULL ? health_of(batch, page->next_cursor->topic_name) : NULL;
+
+        more = next != NULL && partition_order(page->next_cursor->topic_name, page->next_cursor->partition_index,
+                                               cursor.topic_name, cursor.partition_index) > 0;
+        if (more) {
+            cursor.topic_name = batch->topics[next - batch->healths].name;
+            cursor.partition_index = page->next_cursor->partition_index;
+        }
+        reply_deinit(&reply);
+    }
+}
+
+void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topics, int32_t count,
+                        struct topic_health *healths)
+{
+    const struct health_batch batch = {topics, healths, count};
+    struct server *server = session_find_node(cli->session);
+
+    ASSERT(count <= TOPIC_HEALTH_BATCH);
+    for (int32_t i = 0; i < count; i++) {
+        healths[i] = (struct topic_health){.count = topics[i].partitions_count};
+        healths[i].eligible = memory_alloc_zero((size_t)healths[i].count + 1, sizeof(struct eligible_ids));
+    }
+    if (server != NULL) {
+        fetch_minimums(server, &batch);
+        fetch_eligible(server, &batch);
     }
 }
 

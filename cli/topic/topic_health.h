@@ -7,6 +7,7 @@
 #include "wire/metadata.h"
 
 #define TOPIC_HEALTH_IDS_MAX 32
+#define TOPIC_HEALTH_BATCH 200
 
 struct eligible_ids {
     int32_t count;
@@ -20,8 +21,10 @@ struct topic_health {
     bool any_eligible;
 };
 
-/* Queries a node. Values that it does not return stay empty, and no error is printed. */
-void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health);
+/* Queries a node for at most TOPIC_HEALTH_BATCH topics, and fills one element of `healths` for each. Values that it
+ * does not return stay empty, and no error is printed. */
+void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topics, int32_t count,
+                        struct topic_health *healths);
 void topic_health_deinit(struct topic_health *health);
 /* Never NULL. */
 const struct eligible_ids *topic_health_eligible(const struct topic_health *health, int32_t partition);
