@@ -3,7 +3,7 @@
 # path keeps the flags of a release. Packages and the container image do not use this option.
 
 set(LIGHTLY_OPTIMISED
-    audit balance change_preview config http json oauth sasl security topic_config
+    audit balance change_preview config http oauth sasl security topic_config
     console controller controller_api controller_balancer controller_machine controller_state quorum
     cluster kafka_client group_classic group_consumer group_streams lag log_dirs node node_monitor server_admin
     cli cli_access cli_cluster cli_dev cli_diagnose cli_group cli_queue cli_reassignment cli_server cli_tools cli_topic
