@@ -3,6 +3,7 @@
 
 #include "cli/client/group_topics.h"
 #include "cli/client/offsets.h"
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/client/group_offsets.h"
 #include "common/wire/error.h"
@@ -195,6 +196,7 @@ struct group_batch {
     const struct string *names;
     struct group_positions *positions;
     int32_t count;
+    bool share;
     struct server *coordinators[GROUPS_PER_REQUEST]; /* NULL: not found */
 };
 
@@ -245,7 +247,7 @@ static void batch_ask_coordinators(struct session *session, struct group_batch *
     arena_init(&arena, SIZE_MAX / 2);
     for (int32_t first = 0; first < batch->count; first++) {
         const struct server *coordinator = batch->coordinators[first];
-        struct kafka_group_query query = {.groups = names, .version = OFFSET_FETCH_MANY_GROUPS};
+        struct kafka_group_query query = {.groups = names, .share = batch->share, .version = OFFSET_FETCH_MANY_GROUPS};
 
         if (coordinator == NULL || replies[first] != NULL) {
             continue;
@@ -322,6 +324,20 @@ bool group_positions_fetch_many(struct session *session, const struct string *gr
         group_positions_free(&positions[i]);
     }
     return done;
+}
+
+void share_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
+                               struct group_positions *positions)
+{
+    struct group_batch batch = {.names = groups, .positions = positions, .count = (int32_t)count, .share = true};
+    struct server *node = session_find_node(session);
+
+    ASSERT(count <= GROUPS_PER_REQUEST);
+    memset(positions, 0, count * sizeof(*positions));
+    if (node != NULL && server_version(node, API_FIND_COORDINATOR) >= FIND_MANY_VERSION) {
+        batch_find_coordinators(node, &batch);
+        batch_ask_coordinators(session, &batch);
+    }
 }
 
 static void batch_delete(struct group_batch *batch, struct server *coordinator, bool *deleted)

@@ -37,6 +37,10 @@ struct group_positions {
 bool group_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
 /* The same with the start offsets of a share group. */
 bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
+/* The same for at most 500 share groups, with one request for each coordinator. It neither retries nor prints: the
+ * positions of a group that has failed have no `coordinator`. */
+void share_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
+                               struct group_positions *positions);
 /* The measured positions of `count` groups, one struct group_positions each, in requests that cover hundreds of groups.
  * After an error line all are empty. */
 bool group_positions_fetch_many(struct session *session, const struct string *groups, size_t count,

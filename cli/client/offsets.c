@@ -110,6 +110,7 @@ struct partition_offsets *offsets_find_now(struct session *session, const struct
 struct partition_offsets *offsets_find_of_topics(struct session *session, const struct metadata_response_topics *topics,
                                                  int32_t topic_count, size_t *count)
 {
+    const struct offsets_options options = {.start = true, .end = true, .patience_ms = OFFSETS_BRIEFLY_MS};
     struct buffer rows = {0};
 
     for (const struct metadata_response_topics *topic = topics; topic < topics + topic_count; topic++) {
@@ -134,8 +135,7 @@ struct partition_offsets *offsets_find_of_topics(struct session *session, const 
                 table[(*count)++] = table[i];
             }
         }
-        (void)run_query(session, (struct offsets_options){.start = true, .end = true, .patience_ms = OFFSETS_BRIEFLY_MS},
-                        table, *count);
+        (void)run_query(session, options, table, *count);
     }
     return table;
 }

@@ -50,6 +50,21 @@ static void take_partitions(struct routes *routes, const struct cached_topic *to
     }
 }
 
+int16_t routes_take(struct session *session, struct routes *routes, const struct metadata_response *body)
+{
+    const struct cached_topic *topic = metadata_cache_topic(&session->client.metadata, routes->topic);
+    const int16_t code =
+        topic != NULL && body->topics_count > 0 ? topic->error : (int16_t)ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+
+    if (code == ERROR_NONE) {
+        take_partitions(routes, topic);
+    }
+    if (body->brokers_count > 0) {
+        take_nodes(session, routes, body);
+    }
+    return code;
+}
+
 enum status routes_refresh(struct session *session, struct routes *routes, int16_t *code)
 {
     struct metadata_request_topics wanted = {.name = routes->topic};
@@ -62,16 +77,7 @@ enum status routes_refresh(struct session *session, struct routes *routes, int16
     const enum status status = session_call(session, call, &reply);
 
     if (status == STATUS_OK) {
-        const struct metadata_response *body = reply_body(&reply);
-        const struct cached_topic *topic = metadata_cache_topic(&session->client.metadata, routes->topic);
-
-        *code = topic != NULL && body->topics_count == 1 ? topic->error : (int16_t)ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-        if (*code == ERROR_NONE) {
-            take_partitions(routes, topic);
-        }
-        if (body->brokers_count > 0) {
-            take_nodes(session, routes, body);
-        }
+        *code = routes_take(session, routes, reply_body(&reply));
     }
     reply_deinit(&reply);
     return status;

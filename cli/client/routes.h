@@ -4,6 +4,7 @@
 
 #include "cli/client/session.h"
 #include "common/base/uuid.h"
+#include "wire/metadata.h"
 
 #define ROUTES_NODES_MAX 1024
 /* How long a named topic is awaited: one that was just created may be unknown to a node for a moment. */
@@ -30,8 +31,11 @@ void routes_deinit(struct routes *routes);
 /* Asks any node, and waits. STATUS_OK with *code 0, or the topic's Kafka error with *code; then the routes stay as they
  * were. Other statuses: no node answered. Prints nothing. */
 MUST_USE enum status routes_refresh(struct session *session, struct routes *routes, int16_t *code);
-/* Repeats that until the topic is there, for errors that pass, within `patience_ms` and the command's timeout;
- * false after an error line. From then on the session gives up on nodes that the cluster has fenced (node_watch.h). */
+/* The same from a response that the session has received for this topic and others. Returns the code. */
+int16_t routes_take(struct session *session, struct routes *routes, const struct metadata_response *body);
+/* Repeats routes_refresh until the topic is there, for errors that pass, within `patience_ms` and the command's
+ * timeout; false after an error line. From then on the session gives up on nodes that the cluster has fenced
+ * (node_watch.h). */
 bool routes_learn(struct session *session, struct routes *routes, uint32_t patience_ms);
 
 #endif

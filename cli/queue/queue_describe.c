@@ -3,9 +3,10 @@
 #include "cli/client/cluster.h"
 #include "cli/client/offsets.h"
 #include "cli/group/group_list.h"
-#include "cli/queue/queue.h"
+#include "cli/queue/queue_batch.h"
 #include "cli/queue/queue_commands.h"
 #include "cli/text/text.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
@@ -22,6 +23,7 @@ enum { COUNT_WAITING, COUNT_IN_FLIGHT, COUNT_DELAYED, COUNT_SCHEDULED, COUNT_DYI
 
 struct report {
     struct queue queue;
+    const struct queue_batch *batch;     /* that has loaded `queue`, and owns it; NULL: it was loaded alone */
     struct share_inspection *partitions; /* for each of queue.positions */
     int64_t sums[COUNTS];                /* -1: not known, as the next */
     int64_t dead;
@@ -57,13 +59,16 @@ static void count_records(struct report *report)
 
     for (size_t first = 0, end = 0; first < positions->count; first = end) {
         struct routes routes;
-        int16_t code;
+        int16_t code = ERROR_NONE;
 
         while (end < positions->count && string_equal(positions->rows[end].topic, positions->rows[first].topic)) {
             end++;
         }
         routes_init(&routes, positions->rows[first].topic);
-        if (routes_refresh(report->queue.session, &routes, &code) == STATUS_OK && code == ERROR_NONE) {
+        const bool known = report->batch != NULL && report->batch->topics != NULL &&
+                           routes_take(report->queue.session, &routes, report->batch->topics) == ERROR_NONE;
+
+        if (known || (routes_refresh(report->queue.session, &routes, &code) == STATUS_OK && code == ERROR_NONE)) {
             count_topic(report, &routes, first, end);
         }
         routes_deinit(&routes);
@@ -81,10 +86,22 @@ static int64_t count_of(const struct share_inspection *partition, size_t kind)
 
 static const struct report unknown_report = {.sums = {-1, -1, -1, -1, -1}, .dead = -1};
 
+static void count_dead(struct report *report, const struct dead_letters *letters)
+{
+    const struct kafka_runner runner = session_runner(report->queue.session);
+
+    report->dead = letters->count;
+    if (report->dead > 0) {
+        dead_reasons_count(&runner, report->queue.name, &letters->resolved, letters->offsets,
+                           (size_t)letters->partition_count, report->reasons);
+    }
+}
+
 /* Fills in the report of a queue that exists. False after an error line about its dead letters. */
 static bool report_measure(struct report *report)
 {
     const struct string dead_topic = queue_config(&report->queue, DEAD_LETTER_TOPIC_KEY);
+    struct dead_letters letters;
 
     report->partitions = memory_alloc_zero(report->queue.positions.count + 1, sizeof(*report->partitions));
     /* Apache Kafka, which lacks this config, would take the question for an acknowledgement. */
@@ -100,17 +117,15 @@ static bool report_measure(struct report *report)
             report->sums[kind] = count >= 0 ? report->sums[kind] + count : -1;
         }
     }
+    if (report->batch != NULL && queue_batch_dead_letters(report->batch, &report->queue, dead_topic, &letters)) {
+        count_dead(report, &letters);
+        return true;
+    }
     report->dead_topic =
         dead_topic.size > 0 ? queue_topic_check(report->queue.session, dead_topic, DEAD_LETTER_OPT_IN_KEY) : PART_FINE;
     if (dead_topic.size > 0 && report->dead_topic != PART_MISSING) {
-        struct dead_letters letters;
-
-        report->dead = dead_letters_load(&letters, &report->queue, dead_topic) ? letters.count : -1;
-        if (report->dead > 0) {
-            const struct kafka_runner runner = session_runner(report->queue.session);
-
-            dead_reasons_count(&runner, report->queue.name, &letters.resolved, letters.offsets,
-                               (size_t)letters.partition_count, report->reasons);
+        if (dead_letters_load(&letters, &report->queue, dead_topic)) {
+            count_dead(report, &letters);
         }
         dead_letters_deinit(&letters);
         return report->dead >= 0;
@@ -121,7 +136,9 @@ static bool report_measure(struct report *report)
 static void report_deinit(struct report *report)
 {
     memory_free(report->partitions);
-    queue_deinit(&report->queue);
+    if (report->batch == NULL) {
+        queue_deinit(&report->queue);
+    }
 }
 
 /* A JSON member or a cell. */
@@ -209,10 +226,13 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* Omits a queue that was deleted meanwhile. False after an error line; some counts are then unknown. */
-static bool list_one(struct cli *cli, struct table *table, struct string name)
+static bool list_one(struct cli *cli, struct table *table, const struct queue_batch *batch, size_t index)
 {
     struct report report = unknown_report;
-    bool done = queue_find(&report.queue, cli, name);
+
+    report.queue = batch->queues[index];
+    report.batch = queue_batch_has(batch, index) ? batch : NULL;
+    bool done = report.batch != NULL || queue_find(&report.queue, cli, batch->queues[index].name);
 
     if (done && report.queue.group != NULL) {
         done = report_measure(&report);
@@ -249,8 +269,14 @@ int queue_ls_command(struct cli *cli)
 
     qsort(items, count, sizeof(*items), compare_names);
     cli_rows_begin(cli, "queues", SUMMARY_COLUMNS, &table);
-    for (size_t i = 0; i < count && listed; i++) {
-        complete = list_one(cli, &table, items[i]) && complete;
+    for (size_t at = 0; at < count && listed; at += QUEUE_BATCH_MAX) {
+        const size_t size = uint64_min(count - at, QUEUE_BATCH_MAX);
+        struct queue_batch *batch = queue_batch_load(node->session, &items[at], size);
+
+        for (size_t i = 0; i < batch->count; i++) {
+            complete = list_one(cli, &table, batch, i) && complete;
+        }
+        queue_batch_destroy(batch);
     }
     cli_rows_end(cli, &table, listed);
     buffer_deinit(&names.items);
