@@ -1,7 +1,9 @@
 /* See wal_replay.h. */
 #include "storage-node/log/recovery/wal_replay.h"
 
+#include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_state.h"
@@ -12,6 +14,9 @@
 
 /* Entries are gathered up to this size and sorted, so that each segment is opened and written once for all of them. */
 #define PENDING_BYTES THRESHOLD("wal.replay_pending_bytes", (size_t)32 << 20, 1, 20000)
+/* With fewer bytes for each segment, the entries are gathered in several scans of the files instead, each for a range
+ * of permits. Reading the files again costs less than another write to each of thousands of segments. */
+#define SEGMENT_BYTES_MIN THRESHOLD("wal.replay_segment_bytes", (size_t)32 << 10, 1, 20000)
 #define READ_SIZE THRESHOLD("wal.replay_bytes", (size_t)1 << 20, 1, 20000)
 /* A sync of the file system also waits for all unrelated files, so it is not worth it for so few segments. */
 #define SINGLE_SYNCS THRESHOLD("wal.replay_single_syncs", 16U, 0, 2)
@@ -33,6 +38,8 @@ struct replay {
     struct buffer names;   /* of the log's files, each with its zero byte */
     struct buffer pending; /* well-formed entries that are not written yet */
     size_t pending_count;
+    uint64_t first_id; /* this scan gathers the entries of the permits with these ids */
+    uint64_t last_id;
     uint64_t single_syncs; /* so many more segments are synced as they are written */
     bool unsynced;         /* others were written */
     struct file *file;     /* that is being read */
@@ -155,18 +162,28 @@ static int compare_items(const void *left, const void *right)
     return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
 }
 
-static enum status replay_pending(struct replay *replay)
+/* The caller frees the pending_count items. */
+static struct item *sorted_items(const struct replay *replay)
 {
     struct item *items = memory_alloc_zero(replay->pending_count + 1, sizeof(*items));
     struct bytes entries = buffer_bytes(&replay->pending);
-    enum status status = STATUS_OK;
     size_t count = 0;
-    size_t first = 0;
 
     while (wal_entry_take(&entries, &items[count].entry, &items[count].data)) {
         count++;
     }
+    ASSERT(count == replay->pending_count);
     qsort(items, count, sizeof(*items), compare_items);
+    return items;
+}
+
+static enum status replay_pending(struct replay *replay)
+{
+    struct item *items = sorted_items(replay);
+    const size_t count = replay->pending_count;
+    enum status status = STATUS_OK;
+    size_t first = 0;
+
     for (size_t end = 1; end <= count && status == STATUS_OK; end++) {
         if (end == count || compare_permits(&items[first].entry.permit, &items[end].entry.permit) != 0) {
             status = replay_segment(replay, items + first, end - first);
@@ -179,17 +196,52 @@ static enum status replay_pending(struct replay *replay)
     return status;
 }
 
-static enum status replay_entries(struct replay *replay, struct bytes entries)
+/* Appends the entries of this scan's range to `pending`, and returns what follows the last well-formed entry. `entries`
+ * may be the former contents of `pending`. */
+static struct bytes gather_entries(struct replay *replay, struct bytes entries)
 {
-    struct bytes rest = entries;
     struct item item;
 
-    while (wal_entry_take(&rest, &item.entry, &item.data)) {
-        replay->pending_count++;
+    for (const uint8_t *at = entries.data; wal_entry_take(&entries, &item.entry, &item.data); at = entries.data) {
+        if (item.entry.permit.id >= replay->first_id && item.entry.permit.id <= replay->last_id) {
+            const size_t size = (size_t)(entries.data - at);
+
+            memmove(buffer_reserve(&replay->pending, size), at, size);
+            replay->pending.size += size;
+            replay->pending_count++;
+        }
     }
-    buffer_append(&replay->pending, entries.data, entries.size - rest.size);
-    replay->result->damaged |= rest.size > 0;
-    return replay->pending.size >= PENDING_BYTES ? replay_pending(replay) : STATUS_OK;
+    return entries;
+}
+
+/* Leaves half of the pending entries to a later scan, if they are spread over many segments. */
+static bool narrow_scan(struct replay *replay)
+{
+    struct item *items = sorted_items(replay);
+    const uint64_t last_id = items[replay->pending_count / 2].entry.permit.id;
+    size_t segments = 1;
+
+    for (size_t i = 1; i < replay->pending_count; i++) {
+        segments += items[i].entry.permit.id != items[i - 1].entry.permit.id;
+    }
+    const bool narrows = replay->pending.size / segments < SEGMENT_BYTES_MIN &&
+                         last_id < items[replay->pending_count - 1].entry.permit.id;
+
+    memory_free(items);
+    if (narrows) {
+        const struct bytes entries = buffer_bytes(&replay->pending);
+
+        replay->last_id = last_id;
+        replay->pending.size = replay->pending_count = 0;
+        (void)gather_entries(replay, entries);
+    }
+    return narrows;
+}
+
+static enum status replay_entries(struct replay *replay, struct bytes entries)
+{
+    replay->result->damaged |= gather_entries(replay, entries).size > 0;
+    return replay->pending.size >= PENDING_BYTES && !narrow_scan(replay) ? replay_pending(replay) : STATUS_OK;
 }
 
 /* Fills the window block by block, with zeros for bad ones: a bad sector must not keep the node from ever starting. */
@@ -394,6 +446,16 @@ static enum status remove_all(struct replay *replay)
     return status == STATUS_OK ? disk_sync_directory(replay->disk, replay->directory) : status;
 }
 
+/* Writes the entries of the range of permits, which it may shorten. */
+static enum status replay_scan(struct replay *replay)
+{
+    replay->result->files = 0;
+    replay->bad_blocks = replay->bad_blocks > 0; /* the same ones are met again */
+    const enum status status = each_file(replay, replay_file);
+
+    return status == STATUS_OK ? replay_pending(replay) : status;
+}
+
 /* Writes the entries of all files, and syncs the first `single_syncs` segments. */
 static enum status replay_pass(struct replay *replay, uint64_t single_syncs)
 {
@@ -402,8 +464,16 @@ static enum status replay_pass(struct replay *replay, uint64_t single_syncs)
     *replay->result = (struct wal_replay_result){.damaged = replay->result->damaged};
     replay->single_syncs = single_syncs;
     replay->unsynced = false;
-    status = each_file(replay, replay_file);
-    return status == STATUS_OK ? replay_pending(replay) : status;
+    replay->first_id = 0;
+    replay->last_id = UINT64_MAX;
+    while ((status = replay_scan(replay)) == STATUS_OK && replay->last_id < UINT64_MAX) {
+        /* Ids are random, so the next range of this width has about as many entries. */
+        const uint64_t width = replay->last_id - replay->first_id;
+
+        replay->first_id = replay->last_id + 1;
+        replay->last_id = replay->first_id + uint64_min(width, UINT64_MAX - replay->first_id);
+    }
+    return status;
 }
 
 /* One sync of the file system serves many segments, where it is known to work. If it fails, the error may be that of

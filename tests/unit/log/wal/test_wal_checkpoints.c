@@ -1,5 +1,8 @@
 /* When a checkpoint of the write-ahead log begins, and when it syncs the whole file system. */
+#include "common/base/threshold.h"
 #include "tests/unit/log/wal/wal_steps.h"
+
+#include <string.h>
 
 /* Five partitions have entries, and a checkpoint has synced one segment. *step is its next job, which is held back. */
 static struct wal_world *start_with_slow_checkpoint(struct list **step)
@@ -127,6 +130,42 @@ static void a_growing_file_is_retired_early(void **state)
     finish(node);
 }
 
+static int64_t segment_bytes_min;
+
+static int64_t small_replay(const char *name, int64_t usual, int64_t least, int64_t most)
+{
+    (void)least;
+    (void)most;
+    if (strcmp(name, "wal.replay_pending_bytes") == 0) {
+        return 16000;
+    }
+    return strcmp(name, "wal.replay_segment_bytes") == 0 ? segment_bytes_min : usual;
+}
+
+/* Returns the writes of a start that replays 40 partitions, whose entries are twelve times what it can gather. */
+static uint64_t writes_of_replay(int64_t bytes_min)
+{
+    struct wal_world *node = start(40, 1 << 20, 1 << 20);
+
+    append_rounds(node, 24);
+    segment_bytes_min = bytes_min;
+    threshold_source = small_replay;
+    node->world->faults.writes = 0;
+    cut_power(node); /* checks every record */
+    threshold_source = NULL;
+    const uint64_t writes = node->world->faults.writes;
+
+    assert_true(node->replayed.bytes > UINT64_C(40) * 24 * SMALL && !node->replayed.damaged);
+    finish(node);
+    return writes;
+}
+
+static void a_replay_of_many_segments_writes_each_only_once(void **state)
+{
+    (void)state;
+    assert_true(writes_of_replay(8000) + (UINT64_C(40) * 10) < writes_of_replay(1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +176,7 @@ int main(void)
         cmocka_unit_test(a_full_file_does_not_wait_for_a_slow_checkpoint),
         cmocka_unit_test(a_shutdown_completes_a_slow_checkpoint),
         cmocka_unit_test(a_growing_file_is_retired_early),
+        cmocka_unit_test(a_replay_of_many_segments_writes_each_only_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
