@@ -51,6 +51,7 @@ import cloud_disk
 from cloud_disk import UNLIMITED, USUAL, Model
 from disk_trials import WORKLOADS, Cluster, Figures, Pace, Side
 from light_client import Failure
+from measuring import enter_namespaces
 from versus_report import number
 
 FAST, VOLUME = Model(0.1, 100_000, 400, 50), Model(30, math.inf, 20, 0, spread=0.5)
@@ -64,18 +65,6 @@ COLUMNS = (*JUDGED, 'CPU µs/KiB', 'bytes/byte', 'writes/s')
 PRIMING_S, PRIMING_RECORDS = 1, 60
 LOCAL_MB_PER_S_MAX = 400  # beyond that, two cores are the limit
 MEMORY_BYTES_PER_SIDE, PAGE_CACHE_BYTES = 1 << 30, 3 << 30
-INSIDE = 'MILLRACE_BENCH_NAMESPACES'
-
-
-def enter_namespaces() -> None:
-    """Mounts then end with this process, and no port is taken."""
-    if INSIDE not in os.environ:
-        os.execvpe('unshare', ['unshare', '--net', '--mount', sys.executable, '-B', *sys.argv],
-                   os.environ | {INSIDE: '1'})
-    cloud_disk.call('ip', 'link', 'set', 'lo', 'up')
-    # BBR costs much more CPU time on loopback. A namespace may choose only among the algorithms that the host allows.
-    allowed = pathlib.Path('/proc/sys/net/ipv4/tcp_allowed_congestion_control').read_text().split()
-    pathlib.Path('/proc/sys/net/ipv4/tcp_congestion_control').write_text('cubic' if 'cubic' in allowed else 'reno')
 
 
 def keep_free_memory() -> mmap.mmap:

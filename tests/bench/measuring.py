@@ -2,11 +2,24 @@
 import os
 import pathlib
 import subprocess
+import sys
 import time
 
 TRAFFIC = os.path.join(os.path.dirname(os.path.abspath(__file__)), "traffic.py")
 # A disk is rested when so many small syncs in a row each end in time.
 REST_SYNCS, REST_SYNC_S, REST_PAUSE_S, REST_TIMEOUT_S = 40, 0.02, 0.01, 120
+INSIDE = "MILLRACE_BENCH_NAMESPACES"
+
+
+def enter_namespaces() -> None:
+    """Mounts then end with this process, and no port is taken."""
+    if INSIDE not in os.environ:
+        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.executable, "-B", *sys.argv],
+                   os.environ | {INSIDE: "1"})
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    # BBR costs much more CPU time on loopback. A namespace may choose only among the algorithms that the host allows.
+    allowed = pathlib.Path("/proc/sys/net/ipv4/tcp_allowed_congestion_control").read_text().split()
+    pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").write_text("cubic" if "cubic" in allowed else "reno")
 
 
 def cpu_seconds(processes):

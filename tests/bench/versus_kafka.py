@@ -3,6 +3,7 @@
 
     tests/bench/versus_kafka.py                             all workloads, in about 15 minutes
     tests/bench/versus_kafka.py produce latency             only these
+    sudo tests/bench/versus_kafka.py floods                 the servers' limits, with millrace-load as the client
     sudo tests/bench/versus_kafka.py --cloud                on an emulated cloud disk
     tests/bench/versus_kafka.py --redraw RESULTS.json       the table and the chart of an earlier run
 
@@ -18,6 +19,7 @@ import argparse
 import contextlib
 import datetime
 import json
+import math
 import os
 import pathlib
 import platform
@@ -28,19 +30,21 @@ import sys
 import time
 
 import cloud_disk
+import floods
 import kafka_fleet
 import kafka_tools
 import measuring
 import replicas
 import run
 import versus_report
-from versus_workloads import WIDE, WORKLOADS, System, await_idle_machine, write_payloads
+from versus_workloads import FLOODS, WIDE, WORKLOADS, System, await_idle_machine, write_payloads
 
 # Of both systems. The tools do not count this wait, but it would lengthen the comparison.
 SETTINGS = ["group.initial.rebalance.delay.ms=0"]
 # The data of a run with many partitions.
 WIDE_RECORDS = 300_000
 CLOUD_MEMORY_BYTES = 4 << 30
+EMULATED = {"cloud": cloud_disk.USUAL, "fast": cloud_disk.Model(0.15, 100_000, 2400, 50)}
 FREE_BYTES_MIN = 10_000_000_000
 # A run that takes so many times as long as planned was disturbed.
 SLOWDOWN_MAX = 8
@@ -99,10 +103,31 @@ def measure_fresh(bench, runner, name, workload):
     return run_rounds(bench.options, name, workload, run_once)
 
 
-def measure(bench, runner):
-    wanted = {name: (WORKLOADS | WIDE)[name] for name in bench.options.workloads or WORKLOADS}
-    warm = {name: workload for name, workload in wanted.items() if workload.kind not in ("start", "crash")}
+def measure_floods(bench, runner, wanted):
     results = {}
+    with (make_fleet(bench, "millrace") as millrace, make_fleet(bench, "kafka") as kafka,
+          contextlib.ExitStack() as stack):
+        systems = {"millrace": System(millrace, runner), "kafka": System(kafka, runner)}
+        for system in systems.values():
+            system.cache = stack.enter_context(floods.limited_cache(system.fleet))
+        for name, workload in wanted.items():
+            def run_once(setup, workload=workload):
+                return systems[system_of(setup)].run(workload, setup, 0)
+
+            run.say(f"{name}: warming up")
+            run_once("millrace-default")
+            warmup_s = bench.options.kafka_warmup * (1 if results else 4)
+            for _ in range(math.ceil(warmup_s / (bench.options.seconds + floods.WARMUP_S))):
+                run_once("kafka-default")
+            results[name] = run_rounds(bench.options, name, workload, run_once)
+    return results
+
+
+def measure(bench, runner):
+    wanted = {name: (WORKLOADS | WIDE | FLOODS)[name] for name in bench.options.workloads or WORKLOADS}
+    warm = {name: workload for name, workload in wanted.items() if workload.kind not in ("start", "crash", "flood")}
+    flooded = {name: workload for name, workload in wanted.items() if workload.kind == "flood"}
+    results = measure_floods(bench, runner, flooded) if flooded else {}
     if warm:
         with make_fleet(bench, "millrace") as millrace, make_fleet(bench, "kafka") as kafka:
             systems = {"millrace": System(millrace, runner), "kafka": System(kafka, runner)}
@@ -110,7 +135,7 @@ def measure(bench, runner):
             until = time.monotonic() + 4 * bench.options.kafka_warmup
             while time.monotonic() < until:
                 systems["kafka"].run(WORKLOADS["produce"], "kafka-default", WIDE_RECORDS)
-            results = {name: measure_warm(bench.options, systems, name, workload) for name, workload in warm.items()}
+            results |= {name: measure_warm(bench.options, systems, name, workload) for name, workload in warm.items()}
     return {name: results.get(name) or measure_fresh(bench, runner, name, wanted[name]) for name in wanted}
 
 
@@ -119,8 +144,8 @@ def describe(bench):
     return {"date": datetime.date.today().isoformat(), "millrace": millrace.stdout.split()[-1],
             "kafka": kafka_tools.version(), "cores": len(os.sched_getaffinity(0)), "kernel": platform.release(),
             "brokers": bench.options.brokers, "seconds": bench.options.seconds,
-            "disk": "an emulated cloud disk that may have 100 MiB of dirty pages" if bench.options.cloud
-            else "the local disk"}
+            "disk": f"an emulated {bench.options.cloud} disk that may have 100 MiB of dirty pages"
+            if bench.options.cloud else "the local disk"}
 
 
 def compare(options):
@@ -139,7 +164,8 @@ def compare(options):
     with contextlib.ExitStack() as stack:
         if options.cloud:
             disk = stack.enter_context(
-                cloud_disk.mounted(os.path.join(home, "disk"), "ext4", cloud_disk.USUAL, CLOUD_MEMORY_BYTES))
+                cloud_disk.mounted(os.path.join(home, "disk"), "ext4", EMULATED[options.cloud], CLOUD_MEMORY_BYTES))
+            disk.set_cache(options.cloud == "fast")
             bench.scratch = os.path.join(disk.folder, "data")
             os.mkdir(bench.scratch)
             stack.callback(lambda: [shutil.copy(log, home) for log in pathlib.Path(bench.scratch).glob("*.log")])
@@ -157,9 +183,12 @@ def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("workloads", nargs="*", metavar="WORKLOAD",
-        help=f"{', '.join(WORKLOADS)}; only if they are named: {', '.join(WIDE)}")
+        help=f"{', '.join(WORKLOADS)}; only if they are named: {', '.join(WIDE | FLOODS)}, or floods for all of those")
     add("--build", default=os.path.join(run.ROOT, "build", "release"), help="default: build/release")
-    add("--cloud", action="store_true", help="1 ms a write, 3,000 IOPS and 125 MB/s; needs root, Linux 6.2 and cc")
+    add("--cloud", action="store_const", const="cloud",
+        help="1 ms a write, 3,000 IOPS and 125 MB/s; needs root, Linux 6.2 and cc")
+    add("--fast", action="store_const", const="fast", dest="cloud",
+        help="an emulated disk with a write cache, 0.15 ms, 100,000 IOPS and 2,400 MB/s; needs the same")
     add("--brokers", type=int, default=1, choices=(1, 3), help="3 need about eight cores (default: %(default)s)")
     add("--rounds", type=int, default=3, help="default: %(default)s")
     add("--seconds", type=float, default=3, help="of each run, roughly (default: %(default)s)")
@@ -172,12 +201,16 @@ def parse():
     add("--redraw", metavar="RESULTS.json", help="measure nothing")
     parser.set_defaults(loops=None)
     options = parser.parse_args()
-    if unknown := set(options.workloads) - {*WORKLOADS, *WIDE}:
-        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join([*WORKLOADS, *WIDE])}")
+    options.workloads = [name for word in options.workloads for name in (FLOODS if word == "floods" else [word])]
+    if unknown := set(options.workloads) - {*WORKLOADS, *WIDE, *FLOODS}:
+        parser.error(f"unknown workload {min(unknown)}: choose from {', '.join([*WORKLOADS, *WIDE, *FLOODS])}")
+    options.floods = not FLOODS.keys().isdisjoint(options.workloads)
+    if options.floods and os.geteuid() != 0:
+        parser.error("floods need root, for a network namespace and control groups")
     if min(options.rounds, options.seconds, options.backlog_mb, options.kafka_warmup) <= 0:
         parser.error("--rounds, --seconds, --backlog-mb and --kafka-warmup must be positive")
     if options.cloud and os.geteuid() != 0:
-        parser.error("--cloud needs root")
+        parser.error("an emulated disk needs root")
     default = options.redraw or os.path.join(run.ROOT, "build", "bench", "versus-kafka.json")
     options.output = options.output or default.removesuffix(".json")
     return options
@@ -207,6 +240,9 @@ def main():
         except (ValueError, KeyError, TypeError):
             sys.exit(f"{options.redraw} does not have the results of this command")
         return
+    if options.floods:
+        kafka_tools.java()  # fetches the jars while there is a network
+        measuring.enter_namespaces()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
     for ending in ("json", "md", "svg"):
         pathlib.Path(f"{options.output}.{ending}").unlink(missing_ok=True)  # they must not pass for this run's

@@ -99,6 +99,19 @@ def pair_table(results, heading, pair):
                               "ratio of CPU"], rows)
 
 
+def flood_table(results, heading, pair):
+    floods = [one for one in results["workloads"].values() if values_of(one, pair[0], "machine_s_per_gb")]
+    measures = ("mb_per_s", "machine_s_per_gb")
+    rows = [[one["title"], *(cell for measure in measures for cell in (
+        *(number(median_of(one, setup, measure)) for setup in pair), ratio(one, pair, measure)))] for one in floods]
+    if len(floods) > 1:
+        means = [statistics.geometric_mean(median_of(one, pair[0], measure) / median_of(one, pair[1], measure)
+                                           for one in floods) for measure in measures]
+        rows.append(["geometric mean", "", "", number(means[0]), "", "", number(means[1])])
+    return markdown(heading, ["flood from millrace-load", "Millrace, MB/s", "Kafka", "ratio",
+                              "the machine's CPU s per GB, Millrace", "Kafka", "ratio of CPU"], rows)
+
+
 def footprint_table(results):
     pair, rows = ("millrace-default", "kafka-default"), []
     for name, workload in results["workloads"].items():
@@ -113,7 +126,7 @@ def footprint_table(results):
 
 def conditions(results):
     brokers = "One broker" if results["brokers"] == 1 else f"{results['brokers']} brokers"
-    return f"{brokers} on {results['disk']}. The servers and Kafka's tools share {results['cores']} cores."
+    return f"{brokers} on {results['disk']}. Servers and clients share {results['cores']} cores."
 
 
 def rounds(results):
@@ -127,12 +140,14 @@ def title_of(results):
 
 def table(results):
     lines = [line for heading, pair in PAIRS.items() for line in pair_table(results, heading, pair)]
+    lines += [line for heading, pair in reversed(PAIRS.items()) if pair[1] == "kafka-default"
+              for line in flood_table(results, heading, pair)]
     notes = [note for mark, note in (("*", STAR_NOTE), (STARVED, STARVED_NOTE)) if any(mark in line for line in lines)]
     return "\n".join([
         *lines, *footprint_table(results), f"{title_of(results)}. {conditions(results)}",
         f"Figures are medians of {rounds(results)}. A ratio is Millrace's over Kafka's.",
         "Its range is that of the rounds, widened by a tenth for the differences between runs.",
-        f"{REPLICATION_NOTE} Its heap is 1 GB. CPU times leave out the kernel's writeback.", *notes])
+        f"{REPLICATION_NOTE} Its heap is 1 GB. Only the floods' CPU times include the kernel's writeback.", *notes])
 
 
 def text(x, y, words, style=None):

@@ -8,6 +8,7 @@ import time
 from typing import NamedTuple
 
 import cloud_disk
+import floods
 import kafka_tools
 from measuring import cpu_seconds, idle_seconds, resident_mb, rest_disk
 
@@ -35,6 +36,7 @@ class Workload(NamedTuple):
     keyed: bool = False
     compression: str = ""
     setups: tuple[str, ...] = tuple(SETUPS)
+    flood: floods.Flood | None = None
 
 
 WORKLOADS = {
@@ -53,6 +55,10 @@ WORKLOADS = {
 # These take long, and run only if they are named.
 WIDE = {f"partitions-{count}": Workload(f"{count:,} partitions with keys", "crash", partitions=count, keyed=True,
                                         setups=DEFAULTS) for count in (600, 6000)}
+# These need root, and run only if they are named. "floods" names all.
+FLOODS = {name: Workload(flood.title, "flood", partitions=flood.partitions, flood=flood,
+                         setups=("millrace-memory", "kafka-default", "millrace-default"))
+          for name, flood in floods.FLOODS.items()}
 
 
 def write_payloads(path, size):
@@ -85,6 +91,7 @@ class System:
         self.fleet, self.runner, self.options = fleet, runner, fleet.bench.options
         self.names = (f"run{number}" for number in itertools.count())
         self.backlog = None
+        self.cache = None  # a floods.PageCache, during floods
 
     def path(self, name):
         return os.path.join(self.fleet.bench.scratch, name)
@@ -160,6 +167,17 @@ class System:
     def produce(self, workload, setup, records):
         topic = self.create_topic(workload, setup)
         figures = self.write(topic, workload, records)
+        self.delete_topic(topic)
+        return figures
+
+    def flood(self, workload, setup, _records):
+        topic = self.create_topic(workload, setup)
+        rest_disk(self.fleet.bench.scratch)
+        self.cache.fill()
+        await_idle_machine(self.fleet.processes)
+        figures = floods.run_flood(self.fleet, topic, workload.flood, self.options.seconds)
+        if (stored := self.tools().stored(topic)) < figures["records"]:
+            raise RuntimeError(f"{self.fleet.name} has stored {stored} of {figures['records']} acknowledged records")
         self.delete_topic(topic)
         return figures
 
