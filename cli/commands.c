@@ -742,6 +742,7 @@ const struct command command_table[] = {
      "UTF-16 is refused. -D splits the bytes as they are, and drops nothing.\n"
      "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
      "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
+     "After the first megabyte, batches grow to 500 records or half of the topic's limit, unless batch.size is set.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"
      "-X and their Kafka names. The exit code is 1 if any record was not delivered, and 130 if interrupted.",
      produce_options, produce_examples, produce_command},
