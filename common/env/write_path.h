@@ -9,6 +9,8 @@
  *       |                                                                    | v
  *       +------------------- a period without queued writes ---------- flood: the write-ahead log
  *
+ * Rounds also end if their load is one that the write-ahead log has carried calmly.
+ *
  * The choice cannot lose a record, because each path is durable by itself and a log may change between them at any
  * write. All loops share one choice, without a lock. The loop that ends a period makes the decision. */
 #ifndef ENV_WRITE_PATH_H
@@ -32,20 +34,25 @@ struct write_path {
     _Atomic uint64_t rounds_rate;
     /* The remaining members are private. */
     _Atomic enum write_path_state state;
-    _Atomic bool settled;           /* the current period has no backlog that the other path has left */
-    _Atomic uint32_t wal_periods;   /* of a flood, since the write-ahead log's turn began */
-    _Atomic uint32_t round_periods; /* of all floods, since the write-ahead log's last turn */
+    _Atomic uint32_t periods;       /* that have ended in this state */
+    _Atomic uint64_t turn_bytes;    /* of those */
+    _Atomic uint32_t waited;        /* periods of rounds, of all floods, since the write-ahead log's last turn */
     _Atomic uint32_t losses;        /* of its turns in a row */
-    _Atomic uint64_t last_rate;     /* of the previous period, if it was calm */
+    _Atomic uint64_t calm_rate;     /* the most that it has carried without a queue */
+    _Atomic uint64_t calm_until_ns; /* it has until then to work off the backlog that a stall has left */
+    _Atomic uint64_t last_rate;     /* of the previous period */
     /* The current period. */
     _Atomic uint64_t began_ns;
     _Atomic uint64_t bytes;
     _Atomic uint64_t queued_bytes;
+    _Atomic uint64_t written_back_bytes;
 };
 
 /* Counts a write that the write-ahead log could take. `queued`: its log is heavy by this write, or the disk has a
  * queue. Any thread may call these functions. */
 void write_path_note(struct write_path *path, uint32_t size, bool queued, uint64_t now_ns);
+/* Counts bytes of the write-ahead log whose writeback to their segment has begun before a checkpoint. */
+void write_path_note_writeback(struct write_path *path, uint32_t size);
 enum write_path_state write_path_state(const struct write_path *path, uint64_t now_ns);
 /* In lower case, with underscores. */
 const char *write_path_state_name(enum write_path_state state);

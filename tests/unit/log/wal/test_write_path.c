@@ -12,10 +12,11 @@
 struct disk_model {
     uint32_t wal;
     uint32_t rounds;
+    bool defers; /* no segment is written back before a checkpoint */
 };
 
-static const struct disk_model CLOUD = {60, 104};
-static const struct disk_model FAST = {600, 320};
+static const struct disk_model CLOUD = {60, 104, false};
+static const struct disk_model FAST = {600, 320, true};
 static const uint32_t FLOOD = UINT32_MAX;
 
 static uint64_t now_ns = 100 * NS_PER_SECOND;
@@ -30,9 +31,10 @@ static unsigned run(struct write_path *path, struct disk_model disk, uint32_t mb
         now_ns += NS_PER_MS;
         const bool rounds = write_path_state(path, now_ns) == WRITE_PATH_ROUNDS;
         const uint32_t limit = rounds ? disk.rounds : disk.wal;
+        const uint32_t size = (mb_per_s < limit ? mb_per_s : limit) * 1000;
 
-        write_path_note(path, (mb_per_s < limit ? mb_per_s : limit) * 1000, (rounds || mb_per_s > limit) && i % 5 >= 2,
-                        now_ns);
+        write_path_note(path, size, (rounds || mb_per_s > limit) && i % 5 >= 2, now_ns);
+        write_path_note_writeback(path, rounds || disk.defers ? 0 : size);
         in_rounds += rounds ? 1 : 0;
     }
     return in_rounds;
@@ -59,11 +61,11 @@ static void a_disk_with_spare_bandwidth_keeps_a_flood_in_the_write_ahead_log(voi
     struct write_path path = {0};
 
     (void)state;
-    assert_in_range(run(&path, FAST, FLOOD, 1000), 400, 700);
-    assert_in_range(run(&path, FAST, FLOOD, 100000), 3000, 4200);
+    assert_in_range(run(&path, FAST, FLOOD, 1000), 700, 800);
+    assert_in_range(run(&path, FAST, FLOOD, 100000), 5000, 6000);
     pause_for(5);
     assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_CALM);
-    assert_in_range(run(&path, FAST, FLOOD, 5000), 400, 400);
+    assert_in_range(run(&path, FAST, FLOOD, 5000), 600, 600);
 }
 
 static void a_flood_follows_a_disk_that_changes(void **state)
@@ -75,12 +77,12 @@ static void a_flood_follows_a_disk_that_changes(void **state)
     assert_in_range(run(&path, CLOUD, FLOOD, 20000), 15000, 20000);
     assert_in_range(run(&path, CLOUD, FLOOD, 20000), 19000, 20000);
     (void)run(&path, FAST, FLOOD, 210000);
-    assert_in_range(run(&path, FAST, FLOOD, 20000), 0, 1200);
+    assert_in_range(run(&path, FAST, FLOOD, 20000), 0, 1800);
 }
 
 static void a_close_contest_is_repeated_ever_more_rarely(void **state)
 {
-    const struct disk_model even = {300, 300};
+    const struct disk_model even = {300, 300, false};
     struct write_path path = {0};
 
     (void)state;
@@ -88,14 +90,23 @@ static void a_close_contest_is_repeated_ever_more_rarely(void **state)
     assert_in_range(run(&path, even, FLOOD, 420000), 417000, 418000);
 }
 
+/* Until the first checkpoint, the frames have all of the disk's bandwidth. */
+static void a_lead_by_deferred_writeback_does_not_count(void **state)
+{
+    struct write_path path = {0};
+
+    (void)state;
+    assert_in_range(run(&path, (struct disk_model){120, 100, true}, FLOOD, 40000), 39300, 39500);
+}
+
 /* A cloud disk may be much faster until it has used up its credit. */
-static void a_rate_from_a_burst_costs_one_turn(void **state)
+static void a_calm_rate_from_a_burst_misleads_only_once(void **state)
 {
     struct write_path path = {0};
 
     (void)state;
     (void)run(&path, FAST, 500, 3000);
-    assert_in_range(run(&path, CLOUD, FLOOD, 40000), 39200, 39500);
+    assert_in_range(run(&path, CLOUD, FLOOD, 40000), 37300, 37500);
 }
 
 /* The rounds' rate under one load says nothing about the next. */
@@ -104,7 +115,7 @@ static void each_flood_measures_the_rounds_again(void **state)
     struct write_path path = {0};
 
     (void)state;
-    assert_in_range(run(&path, (struct disk_model){CLOUD.wal, 40}, FLOOD, 5000), 400, 700);
+    assert_in_range(run(&path, (struct disk_model){CLOUD.wal, 40, false}, FLOOD, 5000), 700, 900);
     pause_for(5);
     assert_in_range(run(&path, CLOUD, FLOOD, 5000), 4000, 4800);
 }
@@ -115,7 +126,7 @@ static void a_short_stall_starts_no_flood(void **state)
 
     (void)state;
     for (int i = 0; i < 20; i++) {
-        assert_int_equal(run(&path, CLOUD, 40, 430) + run(&path, (struct disk_model){39, 39}, 40, 40), 0);
+        assert_int_equal(run(&path, CLOUD, 40, 430) + run(&path, (struct disk_model){39, 39, false}, 40, 40), 0);
     }
 }
 
@@ -125,13 +136,13 @@ static void a_steady_load_returns_soon_after_a_long_stall(void **state)
     struct write_path path = {0};
 
     (void)state;
-    (void)run(&path, (struct disk_model){10, 104}, FLOOD, 40000);
+    (void)run(&path, (struct disk_model){10, 104, false}, FLOOD, 40000);
     pause_for(5);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(run(&path, CLOUD, 40, 3000), 0);
-        (void)run(&path, (struct disk_model){5, 5}, 40, 400);
+        (void)run(&path, (struct disk_model){5, 5, false}, 40, 400);
         assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_ROUNDS);
-        assert_in_range(run(&path, CLOUD, 40, 1500), 200, 700);
+        assert_in_range(run(&path, CLOUD, 40, 1500), 0, 400);
         assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_CALM);
     }
 }
@@ -155,7 +166,8 @@ int main(void)
         cmocka_unit_test(a_disk_with_spare_bandwidth_keeps_a_flood_in_the_write_ahead_log),
         cmocka_unit_test(a_flood_follows_a_disk_that_changes),
         cmocka_unit_test(a_close_contest_is_repeated_ever_more_rarely),
-        cmocka_unit_test(a_rate_from_a_burst_costs_one_turn),
+        cmocka_unit_test(a_lead_by_deferred_writeback_does_not_count),
+        cmocka_unit_test(a_calm_rate_from_a_burst_misleads_only_once),
         cmocka_unit_test(each_flood_measures_the_rounds_again),
         cmocka_unit_test(a_short_stall_starts_no_flood),
         cmocka_unit_test(a_steady_load_returns_soon_after_a_long_stall),
