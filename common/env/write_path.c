@@ -18,6 +18,10 @@
 /* A turn of the write-ahead log delays producers on a disk that lacks the bandwidth. So each lost turn makes the next
  * one eight times as distant, from 0.4 s to this many times: 205 s. A clear loss goes there at once. */
 #define LOSSES_MAX THRESHOLD("write_path.losses", 3U, 0, 1)
+/* Network disks have at least this latency, and seldom bandwidth to spare. With replicas, each node's lost turn would
+ * also slow all others. So such a disk gives the write-ahead log turns only once its rounds carry this rate. */
+#define NETWORK_LATENCY_NS THRESHOLD("write_path.network_ns", UINT64_C(500000), 1000000000, 2000000000)
+#define NETWORK_RATE_MIN UINT64_C(250000000)
 /* Checkpoints let the writeback of the segments lag by at most about so many bytes. */
 #define LAG_BYTES_MAX THRESHOLD("write_path.lag_bytes", UINT64_C(128) << 20, 1, 20000)
 
@@ -41,7 +45,7 @@ static void path_change(struct write_path *path, enum write_path_state state)
 }
 
 /* The rounds' first periods are slow, because their syncs also write what the write-ahead log has left dirty. */
-static void path_note_rounds(struct write_path *path, uint64_t rate, uint64_t now_ns)
+static void path_note_rounds(struct write_path *path, uint64_t rate, uint64_t latency_ns, uint64_t now_ns)
 {
     path->rounds_rate = path->periods > 1 ? rate_follow(path->rounds_rate, rate) : path->rounds_rate;
     /* A stall of the disk starts a flood too, and the higher latency of rounds would keep a steady load queued. The
@@ -50,7 +54,7 @@ static void path_note_rounds(struct write_path *path, uint64_t rate, uint64_t no
         path->calm_rate = 0;
         path->calm_until_ns = now_ns + (WAL_PERIODS_MAX / 5 * PERIOD_NS);
         path_change(path, WRITE_PATH_CALM);
-    } else if (path->periods > 2 &&
+    } else if (path->periods > 2 && (latency_ns < NETWORK_LATENCY_NS || path->rounds_rate >= NETWORK_RATE_MIN) &&
                (rate_exceeds(path->wal_rate, path->rounds_rate) || ++path->waited >= 2U << (3 * path->losses))) {
         path->waited = 0;
         path_change(path, WRITE_PATH_WAL);
@@ -80,7 +84,7 @@ static void path_note_wal(struct write_path *path, uint64_t rate)
     }
 }
 
-static void path_end_period(struct write_path *path, uint64_t elapsed_ns, uint64_t now_ns)
+static void path_end_period(struct write_path *path, uint64_t elapsed_ns, uint64_t latency_ns, uint64_t now_ns)
 {
     const uint64_t queued = atomic_exchange(&path->queued_bytes, 0);
     const uint64_t bytes = atomic_exchange(&path->bytes, 0);
@@ -96,7 +100,7 @@ static void path_end_period(struct write_path *path, uint64_t elapsed_ns, uint64
         path->calm_rate = uint64_max(path->calm_rate, state == WRITE_PATH_CALM ? uint64_min(rate, path->last_rate) : 0);
         path_change(path, WRITE_PATH_CALM);
     } else if (state == WRITE_PATH_ROUNDS) {
-        path_note_rounds(path, rate, now_ns);
+        path_note_rounds(path, rate, latency_ns, now_ns);
     } else if (state == WRITE_PATH_WAL && path->periods > 1) {
         /* Bytes whose writeback is still to come have cost only half. */
         path_note_wal(path, path->turn_bytes < LAG_BYTES_MAX ? (bytes + written_back) * 500 / elapsed_ms : rate);
@@ -107,17 +111,17 @@ static void path_end_period(struct write_path *path, uint64_t elapsed_ns, uint64
     path->last_rate = rate;
 }
 
-void write_path_note(struct write_path *path, uint32_t size, bool queued, uint64_t now_ns)
+void write_path_note(struct write_path *path, struct path_write write, uint64_t now_ns)
 {
     uint64_t began_ns = path->began_ns;
 
     /* Another loop's clock may be ahead of the caller's. */
     if (now_ns >= began_ns + PERIOD_NS && atomic_compare_exchange_strong(&path->began_ns, &began_ns, now_ns)) {
-        path_end_period(path, now_ns - began_ns, now_ns);
+        path_end_period(path, now_ns - began_ns, write.latency_ns, now_ns);
     }
-    atomic_fetch_add_explicit(&path->bytes, size, memory_order_relaxed);
-    if (queued) {
-        atomic_fetch_add_explicit(&path->queued_bytes, size, memory_order_relaxed);
+    atomic_fetch_add_explicit(&path->bytes, write.size, memory_order_relaxed);
+    if (write.queued) {
+        atomic_fetch_add_explicit(&path->queued_bytes, write.size, memory_order_relaxed);
     }
 }
 

@@ -48,9 +48,15 @@ struct write_path {
     _Atomic uint64_t written_back_bytes;
 };
 
-/* Counts a write that the write-ahead log could take. `queued`: its log is heavy by this write, or the disk has a
- * queue. Any thread may call these functions. */
-void write_path_note(struct write_path *path, uint32_t size, bool queued, uint64_t now_ns);
+/* A write that the write-ahead log could take. */
+struct path_write {
+    uint32_t size;
+    bool queued;         /* its log is heavy by this write, or the disk has a queue */
+    uint64_t latency_ns; /* of the disk */
+};
+
+/* Any thread may call these functions. */
+void write_path_note(struct write_path *path, struct path_write write, uint64_t now_ns);
 /* Counts bytes of the write-ahead log whose writeback to their segment has begun before a checkpoint. */
 void write_path_note_writeback(struct write_path *path, uint32_t size);
 enum write_path_state write_path_state(const struct write_path *path, uint64_t now_ns);

@@ -93,6 +93,7 @@ static void write_paths_shape(struct scene *scene, void *state)
     thresholds_shrink("write_path.period_ms");
     thresholds_shrink("write_path.wal_periods");
     thresholds_shrink("write_path.losses");
+    thresholds_shrink("write_path.network_ns");
     thresholds_shrink("write_path.lag_bytes");
     thresholds_shrink("disk_queue.slice_bytes");
 }

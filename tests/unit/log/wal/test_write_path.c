@@ -15,11 +15,12 @@ struct disk_model {
     bool defers; /* no segment is written back before a checkpoint */
 };
 
-static const struct disk_model CLOUD = {60, 104, false};
+static const struct disk_model NARROW = {60, 104, false};
 static const struct disk_model FAST = {600, 320, true};
 static const uint32_t FLOOD = UINT32_MAX;
 
 static uint64_t now_ns = 100 * NS_PER_SECOND;
+static uint64_t latency_ns = 100000;
 
 /* Producers offer `mb_per_s`, with one write in each millisecond. Writes queue if the path cannot carry that, and
  * always in rounds, whose latency is higher. Returns for how many milliseconds the rounds were used. */
@@ -32,8 +33,9 @@ static unsigned run(struct write_path *path, struct disk_model disk, uint32_t mb
         const bool rounds = write_path_state(path, now_ns) == WRITE_PATH_ROUNDS;
         const uint32_t limit = rounds ? disk.rounds : disk.wal;
         const uint32_t size = (mb_per_s < limit ? mb_per_s : limit) * 1000;
+        const bool queued = (rounds || mb_per_s > limit) && i % 5 >= 2;
 
-        write_path_note(path, size, (rounds || mb_per_s > limit) && i % 5 >= 2, now_ns);
+        write_path_note(path, (struct path_write){size, queued, latency_ns}, now_ns);
         write_path_note_writeback(path, rounds || disk.defers ? 0 : size);
         in_rounds += rounds ? 1 : 0;
     }
@@ -50,8 +52,8 @@ static void a_disk_without_spare_bandwidth_rarely_tries_the_write_ahead_log(void
     struct write_path path = {0};
 
     (void)state;
-    assert_in_range(run(&path, CLOUD, FLOOD, 40000), 39300, 39500);
-    assert_in_range(run(&path, CLOUD, FLOOD, 1000000), 997000, 999000);
+    assert_in_range(run(&path, NARROW, FLOOD, 40000), 39300, 39500);
+    assert_in_range(run(&path, NARROW, FLOOD, 1000000), 997000, 999000);
     assert_in_range(path.wal_rate, 59000000, 61000000);
     assert_in_range(path.rounds_rate, 103000000, 105000000);
 }
@@ -68,14 +70,28 @@ static void a_disk_with_spare_bandwidth_keeps_a_flood_in_the_write_ahead_log(voi
     assert_in_range(run(&path, FAST, FLOOD, 5000), 600, 600);
 }
 
+static void a_network_disk_has_turns_only_at_a_high_rate(void **state)
+{
+    struct write_path path = {0};
+
+    (void)state;
+    latency_ns = NS_PER_MS;
+    const unsigned narrow_ms = run(&path, NARROW, FLOOD, 500000);
+    const unsigned fast_ms = run(&path, FAST, FLOOD, 5000);
+
+    latency_ns = 100000;
+    assert_in_range(narrow_ms, 499700, 500000);
+    assert_in_range(fast_ms, 0, 1000);
+}
+
 static void a_flood_follows_a_disk_that_changes(void **state)
 {
     struct write_path path = {0};
 
     (void)state;
     (void)run(&path, FAST, FLOOD, 15000);
-    assert_in_range(run(&path, CLOUD, FLOOD, 20000), 15000, 20000);
-    assert_in_range(run(&path, CLOUD, FLOOD, 20000), 19000, 20000);
+    assert_in_range(run(&path, NARROW, FLOOD, 20000), 15000, 20000);
+    assert_in_range(run(&path, NARROW, FLOOD, 20000), 19000, 20000);
     (void)run(&path, FAST, FLOOD, 210000);
     assert_in_range(run(&path, FAST, FLOOD, 20000), 0, 1800);
 }
@@ -106,7 +122,7 @@ static void a_calm_rate_from_a_burst_misleads_only_once(void **state)
 
     (void)state;
     (void)run(&path, FAST, 500, 3000);
-    assert_in_range(run(&path, CLOUD, FLOOD, 40000), 37300, 37500);
+    assert_in_range(run(&path, NARROW, FLOOD, 40000), 37300, 37500);
 }
 
 /* The rounds' rate under one load says nothing about the next. */
@@ -115,9 +131,9 @@ static void each_flood_measures_the_rounds_again(void **state)
     struct write_path path = {0};
 
     (void)state;
-    assert_in_range(run(&path, (struct disk_model){CLOUD.wal, 40, false}, FLOOD, 5000), 700, 900);
+    assert_in_range(run(&path, (struct disk_model){NARROW.wal, 40, false}, FLOOD, 5000), 700, 900);
     pause_for(5);
-    assert_in_range(run(&path, CLOUD, FLOOD, 5000), 4000, 4800);
+    assert_in_range(run(&path, NARROW, FLOOD, 5000), 4000, 4800);
 }
 
 static void a_short_stall_starts_no_flood(void **state)
@@ -126,7 +142,7 @@ static void a_short_stall_starts_no_flood(void **state)
 
     (void)state;
     for (int i = 0; i < 20; i++) {
-        assert_int_equal(run(&path, CLOUD, 40, 430) + run(&path, (struct disk_model){39, 39, false}, 40, 40), 0);
+        assert_int_equal(run(&path, NARROW, 40, 430) + run(&path, (struct disk_model){39, 39, false}, 40, 40), 0);
     }
 }
 
@@ -139,10 +155,10 @@ static void a_steady_load_returns_soon_after_a_long_stall(void **state)
     (void)run(&path, (struct disk_model){10, 104, false}, FLOOD, 40000);
     pause_for(5);
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(run(&path, CLOUD, 40, 3000), 0);
+        assert_int_equal(run(&path, NARROW, 40, 3000), 0);
         (void)run(&path, (struct disk_model){5, 5, false}, 40, 400);
         assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_ROUNDS);
-        assert_in_range(run(&path, CLOUD, 40, 1500), 0, 400);
+        assert_in_range(run(&path, NARROW, 40, 1500), 0, 400);
         assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_CALM);
     }
 }
@@ -152,10 +168,10 @@ static void a_load_that_the_write_ahead_log_cannot_carry_stays_in_rounds(void **
     struct write_path path = {0};
 
     (void)state;
-    (void)run(&path, CLOUD, 58, 3000);
-    (void)run(&path, CLOUD, 65, 30000);
-    assert_in_range(run(&path, CLOUD, 65, 300000), 297000, 300000);
-    (void)run(&path, CLOUD, 40, 3000);
+    (void)run(&path, NARROW, 58, 3000);
+    (void)run(&path, NARROW, 65, 30000);
+    assert_in_range(run(&path, NARROW, 65, 300000), 297000, 300000);
+    (void)run(&path, NARROW, 40, 3000);
     assert_int_equal(write_path_state(&path, now_ns), WRITE_PATH_CALM);
 }
 
@@ -164,6 +180,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_disk_without_spare_bandwidth_rarely_tries_the_write_ahead_log),
         cmocka_unit_test(a_disk_with_spare_bandwidth_keeps_a_flood_in_the_write_ahead_log),
+        cmocka_unit_test(a_network_disk_has_turns_only_at_a_high_rate),
         cmocka_unit_test(a_flood_follows_a_disk_that_changes),
         cmocka_unit_test(a_close_contest_is_repeated_ever_more_rarely),
         cmocka_unit_test(a_lead_by_deferred_writeback_does_not_count),
