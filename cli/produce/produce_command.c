@@ -3,14 +3,12 @@
  *     produce_source.c -> records -> producer -> sender.c -> leaders
  *
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
-#include "cli/client/configs.h"
-#include "cli/client/configs.h"
+#include "cli/produce/batch_widening.h"
 #include "cli/produce/key_warning.h"
 #include "cli/produce/produce_commands.h"
 #include "cli/produce/produce_source.h"
 #include "cli/text/times.h"
 #include "cli/text/zone.h"
-#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/batch/delivery.h"
 #include "common/runtime/runtime.h"
@@ -23,8 +21,6 @@
 #define OPTIONS_SIZE_MAX 65536
 #define ROUTES_AGE_MIN_NS (100 * NS_PER_MS)
 #define HEADERS_MAX 64
-/* From so much input on, larger batches are worth a request for the topic's limits. */
-#define WIDEN_AFTER_BYTES (1U << 20)
 
 /* What options say of every record. */
 struct produce_setup {
@@ -41,9 +37,9 @@ struct run {
     struct produce_source source;
     struct record_encoder encoder;
     struct key_warning key_warning;
+    struct batch_widening widening;
     bool interrupted;
     bool zone_noted;
-    bool widened; /* widen_batches has had its turn */
 };
 
 static void interrupted(void *context)
@@ -203,38 +199,6 @@ void produce_wait(struct produce *produce, uint32_t most_ms)
     (void)session_wait(produce->session, &produce->woken, ms < most_ms ? ms : most_ms);
 }
 
-static bool batch_size_is_given(const struct cli *cli)
-{
-    for (size_t i = 0; i < cli->given.count; i++) {
-        if (strcmp(cli->given.items[i].name, "batch.size") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Batches keep their size if the user may not read the topic's limits. They use only half of those, because
- * compression, here or on the node, can make random bytes larger. */
-static void widen_batches(struct produce *produce)
-{
-    struct string keys[] = {STRING("max.message.bytes"), STRING("segment.bytes")};
-    struct server *node = session_find_node(produce->session);
-    struct reply reply;
-
-    if (node == NULL) {
-        return;
-    }
-    const struct describe_configs_response_results *result =
-        configs_describe(node, RESOURCE_TOPIC, produce->routes.topic, keys, ARRAY_COUNT(keys), &reply);
-
-    if (result != NULL) {
-        const int64_t limit = int64_min(configs_number(result, keys[0].data), configs_number(result, keys[1].data));
-
-        producer_widen_batches(&produce->producer, (size_t)int64_max(limit, 0) / 2);
-    }
-    reply_deinit(&reply);
-}
-
 /* False if it had to give up. */
 static bool produce_run(struct run *run)
 {
@@ -245,12 +209,7 @@ static bool produce_run(struct run *run)
         if (!produce_prepare(produce)) {
             return false;
         }
-        if (!run->widened && (size_t)produce->producer.bytes + produce->producer.memory >= WIDEN_AFTER_BYTES) {
-            run->widened = true;
-            if (!batch_size_is_given(produce->cli)) {
-                widen_batches(produce);
-            }
-        }
+        batch_widening_review(&run->widening, produce);
         const bool more = take_records(run);
 
         if (source->ended && !more) {

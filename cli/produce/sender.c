@@ -64,6 +64,7 @@ static void settle(struct produce *produce, const char *where, struct producer_b
         return;
     }
     const int64_t failed = produce->producer.failed;
+    const int32_t record_count = batch->record_count;
     const bool again = producer_refused(&produce->producer, batch, code, kafka_error_retriable(code), now_ns);
 
     if (again) {
@@ -78,6 +79,10 @@ static void settle(struct produce *produce, const char *where, struct producer_b
     } else if (produce->producer.failed > failed) {
         if (!produce->hopeless) {
             produce_complain(produce, partition, where, code, answer->error_message);
+        }
+        if (code == ERROR_MESSAGE_TOO_LARGE && record_count > 1 && produce->complaints == 1) {
+            cli_hint("the limit applies to a batch, here of %d records: keep it below the limit with "
+                     "-X batch.size=BYTES", record_count);
         }
         /* A denial holds for the whole topic, and the input may never end. */
         produce->hopeless = produce->hopeless || code == ERROR_TOPIC_AUTHORIZATION_FAILED;

@@ -10,8 +10,9 @@
 #define AT_PRODUCER_ID 43
 #define AT_PRODUCER_EPOCH 51
 #define AT_BASE_SEQUENCE 53
-/* A share group gives a whole batch to one consumer, so a widened one has no more than a Java consumer polls. */
-#define WIDE_RECORDS_MAX 500
+/* A share group gives a whole batch to one consumer, whose lock must last for all of it. So a widened batch has no
+ * more records than one of the default size has of 1 KiB. */
+#define WIDE_RECORDS_MAX 16
 
 struct producer_options producer_options_default(void)
 {
@@ -296,12 +297,18 @@ static void batch_prepare(struct producer *producer, struct producer_batch *batc
     batch_set_crc(batch->bytes);
 }
 
+/* While the buffer is full, no record can join an open batch. */
+static bool batch_lingers(const struct producer *producer, const struct producer_batch *batch)
+{
+    return !batch->closed && !producer->flushing && !producer_is_full(producer);
+}
+
 static bool batch_is_due(const struct producer *producer, const struct producer_batch *batch, uint64_t now_ns)
 {
     if (batch->retry_ns > now_ns) {
         return false;
     }
-    return batch->closed || producer->flushing || now_ns - batch->created_ns >= producer->options.linger_ns;
+    return !batch_lingers(producer, batch) || now_ns - batch->created_ns >= producer->options.linger_ns;
 }
 
 /* A partition sends if it has something due, room in flight, and no retry outstanding that must go first. */
@@ -486,7 +493,7 @@ uint64_t producer_wakeup_ns(const struct producer *producer, uint64_t now_ns)
         }
         const struct producer_batch *first = batch_of(partition->queued.next);
         const uint64_t expiry = first->created_ns + producer->options.delivery_ns;
-        uint64_t due = first->closed || producer->flushing ? now_ns : first->created_ns + producer->options.linger_ns;
+        uint64_t due = batch_lingers(producer, first) ? first->created_ns + producer->options.linger_ns : now_ns;
 
         due = first->retry_ns > due ? first->retry_ns : due;
         /* What is due already waits for an answer, a leader or an identity, not for time. */

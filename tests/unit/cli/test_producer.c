@@ -671,7 +671,7 @@ static void any_pattern_of_refusals_and_lost_answers_stores_nothing_twice(void *
     }
 }
 
-/* Returns the number of records in the first batch that 1,500 records of this size make. */
+/* Returns the number of records in the first batch that 100 records of this size make. */
 static int32_t first_batch_of(struct fixture *fixture, size_t size, size_t reach)
 {
     static const char value[1000];
@@ -681,7 +681,7 @@ static int32_t first_batch_of(struct fixture *fixture, size_t size, size_t reach
 
     begin(fixture, &with);
     producer_widen_batches(&fixture->producer, reach);
-    for (int i = 0; i < 1500; i++) {
+    for (int i = 0; i < 100; i++) {
         const int32_t partition = producer_choose(&fixture->producer, BYTES_NULL);
 
         assert_int_equal(producer_add(&fixture->producer, partition, &draft, fixture->now_ns), STATUS_OK);
@@ -692,11 +692,26 @@ static int32_t first_batch_of(struct fixture *fixture, size_t size, size_t reach
     return batch->record_count;
 }
 
-static void widened_batches_keep_to_the_topics_limit_and_to_500_records(void **state)
+static void widened_batches_keep_to_the_topics_limit_and_to_16_records(void **state)
 {
     assert_int_equal(first_batch_of(*state, 1000, 0), 1);
     assert_int_equal(first_batch_of(*state, 1000, 10500), 10);
-    assert_int_equal(first_batch_of(*state, 1000, 900000), 500);
+    assert_int_equal(first_batch_of(*state, 1000, 900000), 16);
+}
+
+static void a_full_buffer_does_not_linger(void **state)
+{
+    struct fixture *fixture = *state;
+    struct producer_options with = options();
+    bool taken[PARTITIONS] = {false};
+
+    with.memory_max = 100;
+    begin(fixture, &with);
+    add(fixture, 0, "first");
+    assert_null(producer_next(&fixture->producer, LEADER, fixture->now_ns, SIZE_MAX, taken));
+    add(fixture, 1, "second");
+    assert_true(producer_is_full(&fixture->producer));
+    assert_non_null(producer_next(&fixture->producer, LEADER, fixture->now_ns, SIZE_MAX, taken));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -709,7 +724,8 @@ int test_producer(void)
         TEST(one_request_takes_one_batch_of_each_partition),
         TEST(no_more_than_five_batches_of_a_partition_are_in_flight),
         TEST(a_retry_has_the_same_bytes_and_goes_first_and_alone),
-        TEST(widened_batches_keep_to_the_topics_limit_and_to_500_records),
+        TEST(widened_batches_keep_to_the_topics_limit_and_to_16_records),
+        TEST(a_full_buffer_does_not_linger),
         TEST(a_duplicate_counts_as_delivered),
         TEST(a_final_failure_spends_the_identity),
         TEST(a_new_identity_leaves_alone_what_may_be_stored),
