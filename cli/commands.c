@@ -737,12 +737,13 @@ const struct command command_table[] = {
     {"produce", "TOPIC [FILE...]", 1, ARGUMENTS_ANY, "Write records to a topic",
      "Reads standard input or the given files in order (- is standard input), one record per line. Blank\n"
      "lines, byte-order marks and Windows line endings are dropped; a binary file is sent as one record.\n"
-     "A file is binary if it has control characters, unless it is lines with only one kind of them. For other\n"
-     "binary data, and for any in a pipe, use --whole or -D. Text with the byte-order mark of\n"
-     "UTF-16 is refused. -D splits the bytes as they are, and drops nothing.\n"
+     "A file is binary if it has control characters, unless it is lines with only one kind of them. One that\n"
+     "has ten lines and no zero byte is refused, because it may be a log. For that, for other binary data, and for\n"
+     "any in a pipe, use --whole or -D. Text with the byte-order mark of UTF-16 is refused. -D splits the bytes\n"
+     "as they are, and drops nothing.\n"
      "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
      "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
-     "After the first megabyte, batches grow to 500 records or half of the topic's limit, unless batch.size is set.\n"
+     "Unless batch.size is set, a quick link gets up to 16 large records in a batch, within the topic's limit.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"
      "-X and their Kafka names. The exit code is 1 if any record was not delivered, and 130 if interrupted.",
      produce_options, produce_examples, produce_command},

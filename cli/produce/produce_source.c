@@ -147,7 +147,13 @@ static void recognize(struct produce_source *source)
         return;
     }
     input->options.whole = !is_standard_input(source) || (fstat(STDIN_FILENO, &file) == 0 && S_ISREG(file.st_mode));
-    if (input->options.whole) {
+    if (input->options.whole && produce_is_ambiguous(start)) {
+        complain(source, "%s has both lines and control characters, so none of it was sent", source_name(source));
+        cli_hint("send each line as a record with -D '\\n', or the file as one record with --whole");
+        input->options.whole = false;
+        source->through = true;
+        buffer_clear(&source->text);
+    } else if (input->options.whole) {
         cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)",
                  source_name(source));
     } else {

@@ -66,6 +66,16 @@ bool produce_has_text_lines(struct bytes start)
     return controls != 0 && (controls & BIT(0)) == 0 && one_kind && printable && at < start.size;
 }
 
+bool produce_is_ambiguous(struct bytes start)
+{
+    size_t lines = 0;
+
+    for (size_t i = 0; i < start.size; i++) {
+        lines += start.data[i] == '\n';
+    }
+    return lines >= 10 && (unusual_controls(start) & BIT(0)) == 0;
+}
+
 /* A key delimiter is often a control character, so only what follows it counts. */
 static bool has_binary_value(const struct produce_input *input, struct bytes line)
 {

@@ -78,6 +78,9 @@ bool produce_is_binary(struct bytes bytes);
 /* True if the start of a file has such characters but is lines of text, like an export with the separator 0x01: it has
  * one kind of them, which is not zero, and a complete first line with a printable character. */
 bool produce_has_text_lines(struct bytes start);
+/* True if the start of a binary file may as well be a log with a terminal's control characters: it has ten lines and no
+ * zero byte. */
+bool produce_is_ambiguous(struct bytes start);
 
 /* Resolves \n \t \r \0 \\ \xNN in `text`. INVALID for anything else behind a backslash, and for empty text. */
 MUST_USE enum status delimiter_parse(const char *text, struct arena *arena, struct string *delimiter);

@@ -134,6 +134,14 @@ static void a_binary_line_keeps_its_bytes(void **state)
     assert_next(fixture, "k", "\x10\r");
 }
 
+static void a_log_with_control_characters_is_not_taken_for_one_record(void **state)
+{
+    (void)state;
+    assert_true(produce_is_ambiguous(bytes_of_string(STRING("1\n2\n3\n4\n5\b\a\n6\n7\n8\n9\n10\n"))));
+    assert_false(produce_is_ambiguous(bytes_of_string(STRING("1\n2\n3\n4\n5\0\n6\n7\n8\n9\n10\n"))));
+    assert_false(produce_is_ambiguous(bytes_of_string(STRING("\n\5alice\x10\r"))));
+}
+
 static void with_a_delimiter_every_byte_counts(void **state)
 {
     struct fixture *fixture = *state;
@@ -430,6 +438,7 @@ int test_produce_input(void)
         cmocka_unit_test_setup_teardown(a_line_is_a_record_however_the_bytes_come, setup, teardown),
         cmocka_unit_test_setup_teardown(a_whole_input_is_one_record, setup, teardown),
         cmocka_unit_test_setup_teardown(utf16_is_refused_once, setup, teardown),
+        cmocka_unit_test(a_log_with_control_characters_is_not_taken_for_one_record),
         cmocka_unit_test_setup_teardown(a_binary_line_keeps_its_bytes, setup, teardown),
         cmocka_unit_test_setup_teardown(with_a_delimiter_every_byte_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(lines_are_the_same_whoever_saved_them, setup, teardown),
