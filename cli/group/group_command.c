@@ -159,10 +159,17 @@ int group_delete_command(struct cli *cli)
     }
     groups_try_delete(session, names, count, gone);
     cli_list_begin(cli, "groups");
-    for (size_t i = 0; i < count; i++) {
-        int16_t error = ERROR_NONE;
-        const bool deleted = gone[i] || group_delete(session, names[i], &error);
+    bool stuck = false; /* a coordinator has used up the timeout, as each further one might */
 
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t deadline_ns = env_now_ns(session->env) + (cli->timeout_ms * NS_PER_MS / 2);
+        int16_t error = ERROR_REQUEST_TIMED_OUT;
+        const bool deleted = gone[i] || (!stuck && group_delete(session, names[i], &error));
+
+        if (stuck && !deleted) {
+            cli_error("group %s was not deleted either", cli->arguments.values[i]);
+        }
+        stuck = stuck || (!deleted && session_is_past(session, deadline_ns));
         if (cli->json) {
             show_deletion(&cli->writer, names[i], deleted, error);
         } else if (deleted) {

@@ -128,6 +128,9 @@ struct queue_batch *queue_batch_load(struct session *session, const struct strin
 
 void queue_batch_destroy(struct queue_batch *batch)
 {
+    if (batch == NULL) {
+        return;
+    }
     for (size_t i = 0; i < batch->count; i++) {
         queue_deinit(&batch->queues[i]);
         reply_deinit(&batch->descriptions[i]);

@@ -20,7 +20,7 @@ struct queue_batch {
     struct reply metadata;
 };
 
-/* Borrows the names. queue_batch_destroy must follow. */
+/* Borrows the names. queue_batch_destroy must follow, which also takes NULL. */
 struct queue_batch *queue_batch_load(struct session *session, const struct string *names, size_t count);
 void queue_batch_destroy(struct queue_batch *batch);
 /* Whether that element of `queues` is as after queue_load. It borrows from the batch, which releases it. */

@@ -225,6 +225,17 @@ static int compare_names(const void *a, const void *b)
     return string_compare(*(const struct string *)a, *(const struct string *)b);
 }
 
+static void show_listed(struct cli *cli, struct table *table, const struct report *report)
+{
+    if (cli->json) {
+        json_begin_object(&cli->writer);
+    }
+    show_summary(cli, table, report);
+    if (cli->json) {
+        json_end_object(&cli->writer);
+    }
+}
+
 /* Omits a queue that was deleted meanwhile. False after an error line; some counts are then unknown. */
 static bool list_one(struct cli *cli, struct table *table, const struct queue_batch *batch, size_t index)
 {
@@ -238,16 +249,44 @@ static bool list_one(struct cli *cli, struct table *table, const struct queue_ba
         done = report_measure(&report);
     }
     if (!done || report.queue.group != NULL) {
-        if (cli->json) {
-            json_begin_object(&cli->writer);
-        }
-        show_summary(cli, table, &report);
-        if (cli->json) {
-            json_end_object(&cli->writer);
-        }
+        show_listed(cli, table, &report);
     }
     report_deinit(&report);
     return done;
+}
+
+/* Stops counting when a queue has used up the timeout, as each further one might. False after an error line. */
+static bool list_all(struct cli *cli, struct table *table, const struct string *names, size_t count)
+{
+    struct session *session = cli->session;
+    struct queue_batch *batch = NULL;
+    bool complete = true;
+    bool stuck = false;
+    size_t at = 0;
+
+    for (; at < count && !stuck; at++) {
+        if (at % QUEUE_BATCH_MAX == 0) {
+            queue_batch_destroy(batch);
+            batch = queue_batch_load(session, &names[at], uint64_min(count - at, QUEUE_BATCH_MAX));
+        }
+        const uint64_t deadline_ns = env_now_ns(session->env) + (cli->timeout_ms * NS_PER_MS / 10 * 9);
+
+        complete = list_one(cli, table, batch, at % QUEUE_BATCH_MAX) && complete;
+        stuck = session_is_past(session, deadline_ns);
+    }
+    queue_batch_destroy(batch);
+    if (stuck) {
+        cli_error("the nodes did not count queue %.*s in time, so the queues from it on lack counts",
+                  STRING_ARGS(names[at - 1]));
+        cli_hint("check the cluster: millrace status");
+    }
+    for (; at < count; at++) {
+        struct report report = unknown_report;
+
+        report.queue.name = names[at];
+        show_listed(cli, table, &report);
+    }
+    return complete && !stuck;
 }
 
 int queue_ls_command(struct cli *cli)
@@ -269,15 +308,7 @@ int queue_ls_command(struct cli *cli)
 
     qsort(items, count, sizeof(*items), compare_names);
     cli_rows_begin(cli, "queues", SUMMARY_COLUMNS, &table);
-    for (size_t at = 0; at < count && listed; at += QUEUE_BATCH_MAX) {
-        const size_t size = uint64_min(count - at, QUEUE_BATCH_MAX);
-        struct queue_batch *batch = queue_batch_load(node->session, &items[at], size);
-
-        for (size_t i = 0; i < batch->count; i++) {
-            complete = list_one(cli, &table, batch, i) && complete;
-        }
-        queue_batch_destroy(batch);
-    }
+    complete = listed && list_all(cli, &table, items, count) && complete;
     cli_rows_end(cli, &table, listed);
     buffer_deinit(&names.items);
     arena_deinit(&names.arena);
