@@ -70,15 +70,14 @@ static bool confirm_reversal(const struct mirror_run *run, int32_t count, int64_
 }
 
 /* Whether a leader may still have records that the reversal discards. It reports no end offset until they are gone. */
-static bool has_pending_cuts(const struct mirror_view *view, const struct mirror_task_result *plan)
+static bool has_pending_cuts(const struct mirror_view *view)
 {
-    for (int32_t i = 0; i < plan->topics_count; i++) {
-        const struct mirror_task_result_topics *planned = &plan->topics[i];
-        const struct mirror_topic_view *topic = mirror_view_find(view, planned->name);
+    for (const struct mirror_topic_view *topic = view->topics; topic < view->topics + view->topic_count; topic++) {
+        for (int32_t i = 0; i < topic->stored->partition_count && topic->stored->state != MIRROR_PROMOTED; i++) {
+            const struct mirror_partition_view *partition = &topic->partitions[i];
 
-        for (int32_t j = 0; topic != NULL && j < planned->cuts_count && j < topic->stored->partition_count; j++) {
-            if (mirror_cuts_loss(&planned->cuts[j], 1) > 0 && topic->partitions[j].live.end_offset < 0 &&
-                topic->partitions[j].figures.stopped == 0) {
+            if (mirror_cuts_loss(&partition->stored, 1) > 0 && partition->live.end_offset < 0 &&
+                partition->stored.stop == MIRROR_STOP_NONE) {
                 return true;
             }
         }
@@ -87,14 +86,14 @@ static bool has_pending_cuts(const struct mirror_view *view, const struct mirror
 }
 
 /* The leaders cut their logs after the backup, so the discarded records can be restored when the command returns. */
-static void await_cuts(const struct mirror_run *run, const struct mirror_task_result *plan)
+static void await_cuts(const struct mirror_run *run)
 {
     struct session *session = run->cli->session;
     struct server *node = cli_node(run->cli);
     const uint64_t deadline = env_now_ns(session->env) + run->cli->timeout_ms * NS_PER_MS;
     struct mirror_status_call status = {.live = true};
 
-    while (node != NULL && (!mirrors_fetch(node, run->link, true, &status) || has_pending_cuts(&status.view, plan))) {
+    while (node != NULL && (!mirrors_fetch(node, run->link, true, &status) || has_pending_cuts(&status.view))) {
         if (session_is_past(session, deadline)) {
             cli_note("notice: some leaders have not saved the discarded records yet, and keep them until they have");
             break;
@@ -142,11 +141,11 @@ static bool reverse_topics(struct mirror_run *run, const struct mirror_task_resu
     if (count > 0 && (!confirm_reversal(run, count, loss) || !mirror_apply(run, "reverse", changes, count))) {
         return false;
     }
-    if (loss > 0) {
-        await_cuts(run, plan);
-    }
     if (count > 0) {
         mirror_follow_queues(run, changes, count);
+    }
+    if (loss > 0) {
+        await_cuts(run);
     }
     cli_note("%d topic%s reversed; follow the progress: millrace mirror status %s", count, plural_s(count),
              run->link.data);
