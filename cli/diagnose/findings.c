@@ -320,11 +320,13 @@ static void judge_write_path(struct findings *findings, const struct describe_cl
         directory->wal_per_second > 0 && directory->rounds_per_second > 0
             ? arena_format(&findings->arena, "the write-ahead log carries about %.0f MB/s and rounds %.0f MB/s",
                            (double)directory->wal_per_second / 1e6, (double)directory->rounds_per_second / 1e6)
-            : STRING("the two paths have not been compared yet");
+            : STRING("the node has not compared the two paths, and does not on a disk with a latency of 0.5 ms or more "
+                     "that carries less than 250 MB/s");
 
     add_measurement(findings, false, PROBLEM_DISK_SATURATED, "write_path",
                     arena_format(&findings->arena, "busy partitions in %.*s are synced %s; %.*s",
-                                 STRING_ARGS(directory->path), rounds ? "in rounds" : "through the write-ahead log",
+                                 STRING_ARGS(directory->path),
+                                 rounds ? "in rounds, not through the write-ahead log" : "through the write-ahead log",
                                  STRING_ARGS(rates)));
 }
 
