@@ -62,7 +62,7 @@ static const char *partition_lack(const struct pair *pair, const char *name, int
 
     start = partition_start_offset(mirror);
     const bool keeps_head = pair_mirror(pair) == 0 && strcmp(name, DATED_TOPIC) == 0 && index == 0 &&
-                            partition_start_offset(source) == pair->dated_offset;
+                            pair->dated_offset > 0 && partition_start_offset(source) == pair->dated_offset;
 
     if (keeps_head && start >= pair->dated_offset) {
         return "M27: a reversal keeps the records that were never mirrored";

@@ -392,6 +392,8 @@ bool visitors_have_crossed(void *context)
 bool visitors_agree(const struct visitors *visitors, uint64_t since_ns)
 {
     const struct visitor *sites = visitors->sites;
+    /* A failover can precede the first copy of the offset. A link never deletes one, and reports group_only_here. */
+    const bool only_here = visitors->pair->leg > 0 && sites[visitors->pair->source].last < 0;
 
-    return sites[0].last_ns > since_ns && sites[1].last_ns > since_ns && sites[0].last == sites[1].last;
+    return sites[0].last_ns > since_ns && sites[1].last_ns > since_ns && (only_here || sites[0].last == sites[1].last);
 }
