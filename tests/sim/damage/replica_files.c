@@ -515,11 +515,15 @@ static bool inspect_transaction(struct inspection *inspection, const struct batc
            control.type != CONTROL_ABORT || index_has_marker(inspection->index, header->base_offset);
 }
 
-/* A zeroed block may begin or end in bytes of a batch that are zero anyway. */
+/* A zeroed block may begin or end in bytes of a batch that are zero anyway. A read error costs its whole page. */
 static bool flaw_changes(const struct sim_inode *segment, uint64_t from, uint64_t to)
 {
     const struct sim_flaw *flaw = &segment->flaw;
 
+    if (flaw->kind == FLAW_UNREADABLE) {
+        from -= from % SIM_PAGE_SIZE;
+        to += (SIM_PAGE_SIZE - (to % SIM_PAGE_SIZE)) % SIM_PAGE_SIZE;
+    }
     from = from > flaw->from ? from : flaw->from;
     to = to < flaw->to ? to : flaw->to;
     return from < to && (flaw->kind != FLAW_ZEROS || !is_zero(segment, from, to));
