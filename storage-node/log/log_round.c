@@ -31,6 +31,9 @@
 #define PASSES_NS (THRESHOLD("round.passes_ms", UINT64_C(1000), 0, 50) * NS_PER_MS)
 /* The workers that a round uses for syncs. */
 #define CHAINS_MAX THRESHOLD("round.chains", 32U, 1, 2)
+/* After two broken chains in a row, so many rounds have no chain and need no lap. Each further one doubles that. */
+#define UNCHAINED_MIN 8U
+#define UNCHAINED_MAX 512U
 
 /* Exists while it has members, a lap in flight or syncs. */
 struct log_round {
@@ -99,6 +102,11 @@ static enum disk_class log_class(const struct partition_log *log)
         return DISK_CLASS_CATCH_UP;
     }
     return log->member.floods ? DISK_CLASS_FLOOD : DISK_CLASS_COMMIT;
+}
+
+uint64_t log_round_duration_ns(const struct partition_log *log)
+{
+    return log->offload.pace != NULL ? log->offload.pace->round_ns[log_class(log)] : 0;
 }
 
 static struct lap_limits lap_limits(const struct disk_queue *queue, enum disk_class class, uint64_t now_ns)
@@ -177,12 +185,21 @@ static void chain_done(struct env_job *job)
 {
     struct chain *chain = CONTAINER_OF(job, struct chain, job);
     struct log_round *round = chain->round;
+    struct disk_pace *pace = round->pace;
     struct list *link;
+    size_t count = 0;
 
-    while ((link = list_take_first(&chain->finished)) != NULL) {
+    for (; (link = list_take_first(&chain->finished)) != NULL; count++) {
         struct env_job *sync = LIST_ENTRY(link, struct env_job, link);
 
         sync->done(sync);
+    }
+    if (!list_empty(&chain->jobs)) {
+        pace->unchained_rounds = pace->unchained_next;
+        pace->unchained_next = (unsigned)uint64_min(uint64_max(2 * (uint64_t)pace->unchained_next, UNCHAINED_MIN),
+                                                    UNCHAINED_MAX);
+    } else if (count > 2) {
+        pace->unchained_next = 0; /* a shorter chain cannot break */
     }
     list_move_all(&round->syncs, &chain->jobs);
     memory_free(chain);
@@ -258,7 +275,8 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
     const struct disk_estimate *estimate = disk_queue_estimate(round->queue);
     const uint64_t commit_bytes =
         estimate->bytes_per_second / 1000 * (DISK_SYNC_WRITES * estimate->latency_ns / 1000) / 1000;
-    const bool ready = member->passes > 0 || (pending >= EXPECTED_MAX && pending >= commit_bytes);
+    const bool ready = member->passes > 0 || round->pace->unchained_rounds > 0 ||
+                       (pending >= EXPECTED_MAX && pending >= commit_bytes);
     const bool late = env_now_ns(round->env) - member->joined_ns >= PASSES_NS;
 
     member->bytes += pending;
@@ -274,6 +292,7 @@ static bool member_advance(const struct log_round *round, struct log_member *mem
 static void round_release(struct log_round *round, uint64_t room)
 {
     const bool gathers = round_gathers(round);
+    const size_t before = round->count;
     struct list clean;
 
     list_init(&clean);
@@ -295,9 +314,11 @@ static void round_release(struct log_round *round, uint64_t room)
             list_insert_before(plain && pending == 0 ? clean.next : &round->syncs, &job->link);
         }
     }
-    if (!list_empty(&clean)) {
+    if (!list_empty(&clean) && round->pace->unchained_rounds == 0) {
         chain_start(round, &clean);
     }
+    round->pace->unchained_rounds -= round->count < before && round->pace->unchained_rounds > 0 ? 1 : 0;
+    list_move_all(&round->syncs, &clean);
 }
 
 /* --- laps --- */

@@ -141,6 +141,8 @@ struct disk_pace {
     /* These belong to log_round.c. */
     struct log_round *rounds[3]; /* by enum disk_class; NULL: none is in progress */
     uint64_t round_ns[3];        /* the duration of the last one */
+    unsigned unchained_rounds;   /* so many more have no chain, because syncs did not share a commit */
+    unsigned unchained_next;     /* the same after the next chain, if that breaks */
 };
 /* From now on partition_log_flush leaves a write to a worker while the disk is busy, and copies what is to be written.
  * Shares `pace` for the log's life. `written` is called with the context of partition_log_attach when written_end has

@@ -90,6 +90,7 @@ static void write_paths_shape(struct scene *scene, void *state)
     (void)scene;
     (void)state;
     thresholds_shrink("wal.busy_bytes");
+    thresholds_shrink("wal.hold_ms");
     thresholds_shrink("write_path.period_ms");
     thresholds_shrink("write_path.wal_periods");
     thresholds_shrink("write_path.losses");

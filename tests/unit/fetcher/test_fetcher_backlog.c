@@ -111,7 +111,7 @@ static void a_replica_is_behind_until_commits_wait_for_it(void **state)
     (void)state;
     leave_isr();
     add_batch(&records, 0, EPOCH, 100);
-    follower()->log->wal.heavy_syncs = 3; /* as after a large response */
+    follower()->log->wal.heavy_until_ns = UINT64_MAX; /* as after a large response */
     tell(&(struct told){.high_watermark = 100, .records = buffer_bytes(&records)});
     assert_int_equal(partition_kept_end(follower()), 100);
     assert_true(follower()->log->sync.behind);

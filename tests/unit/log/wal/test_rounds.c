@@ -181,29 +181,10 @@ static void a_partition_returns_to_the_write_ahead_log_after_a_flood(void **stat
     const uint64_t entries = node->counts.entries;
 
     (void)state;
-    wal_world_wait(node, 1000);
+    wal_world_wait(node, 200);
     append_to_all(node, BATCH);
     wal_world_work(node);
     assert_all_acknowledged(node);
-    assert_int_equal(node->counts.entries, entries + node->count);
-    finish(node);
-}
-
-static void a_partition_that_calms_down_in_a_flood_is_light_after_seven_syncs(void **state)
-{
-    struct wal_world *node = start_flood(2);
-    const uint64_t entries = node->counts.entries;
-
-    (void)state;
-    for (uint64_t i = 0; i < 8; i++) {
-        assert_int_equal(node->counts.entries, entries);
-        append_to_all(node, BATCH);
-        wal_world_work(node);
-        node->world->now_ns += 10 * NS_PER_MS;
-        env_fire_timers(&node->world->env, node->world->now_ns);
-        wal_world_work(node);
-        assert_all_acknowledged(node);
-    }
     assert_int_equal(node->counts.entries, entries + node->count);
     finish(node);
 }
@@ -222,8 +203,8 @@ static void a_writer_that_waits_for_each_batch_stays_in_the_write_ahead_log(void
     finish(node);
 }
 
-/* Runs the first `jobs` of one window, which are its lap and its chain, and returns how many wait then. */
-static size_t workers_for_a_window(struct wal_world *node, int jobs)
+/* Runs the lap of one window, if it has one, and returns the number of workers that its syncs get. */
+static size_t workers_for_a_window(struct wal_world *node)
 {
     for (int i = 0; i < 5; i++) {
         for (size_t j = 0; j < node->count; j++) {
@@ -231,13 +212,13 @@ static size_t workers_for_a_window(struct wal_world *node, int jobs)
         }
     }
     env_run_hooks(&node->world->env);
-    for (int i = 0; i < jobs && jobs_waiting(node) == 1; i++) {
+    if (jobs_waiting(node) == 1) {
         wal_world_step(node, 0);
         wal_world_step(node, 0);
     }
     const size_t workers = jobs_waiting(node);
 
-    assert_false(jobs == 1 && is_acknowledged(&node->partitions[0])); /* writeback alone makes nothing durable */
+    assert_false(is_acknowledged(&node->partitions[0])); /* writeback alone makes nothing durable */
     wal_world_work(node);
     assert_all_acknowledged(node);
     return workers;
@@ -246,16 +227,22 @@ static size_t workers_for_a_window(struct wal_world *node, int jobs)
 static void syncs_share_a_worker_only_while_they_share_a_commit(void **state)
 {
     struct wal_world *node = start_flood(6);
+    size_t chains = 0;
 
     (void)state;
     for (int i = 0; i < 3; i++) {
-        (void)workers_for_a_window(node, 1);
+        (void)workers_for_a_window(node);
     }
-    assert_int_equal(workers_for_a_window(node, 1), 1);
+    assert_int_equal(workers_for_a_window(node), 1);
     node->world->faults.sync_ns = NS_PER_MS;
-    assert_int_equal(workers_for_a_window(node, 2), node->count - 2);
+    for (int i = 0; i < 40; i++) {
+        chains += workers_for_a_window(node) == 1 ? 1 : 0;
+    }
+    assert_int_equal(chains, 4);
     node->world->faults.sync_ns = 0;
-    assert_int_equal(workers_for_a_window(node, 1), 1);
+    pace.unchained_rounds = 0;
+    assert_int_equal(workers_for_a_window(node), 1);
+    assert_int_equal(pace.unchained_next, 0);
     finish(node);
 }
 
@@ -574,7 +561,6 @@ int main(void)
         cmocka_unit_test(a_producers_window_shares_one_sync_of_each_segment),
         cmocka_unit_test(a_window_that_stays_incomplete_is_synced_soon),
         cmocka_unit_test(a_partition_returns_to_the_write_ahead_log_after_a_flood),
-        cmocka_unit_test(a_partition_that_calms_down_in_a_flood_is_light_after_seven_syncs),
         cmocka_unit_test(a_writer_that_waits_for_each_batch_stays_in_the_write_ahead_log),
         cmocka_unit_test(syncs_share_a_worker_only_while_they_share_a_commit),
         cmocka_unit_test(a_light_writer_passes_a_round),
