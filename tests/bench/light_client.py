@@ -49,10 +49,10 @@ def array(items: Iterable[bytes]) -> bytes:
     return b''.join([struct.pack('>i', len(parts)), *parts])
 
 
-@functools.cache
-def batch_of(records: int) -> bytes:
+@functools.lru_cache(maxsize=256)
+def batch_of(records: int, timestamp_ms: int) -> bytes:
     values = [os.urandom(RECORD_BYTES) for _ in range(records)]
-    batch: bytes = build_batch(values, timestamp=int(time.time() * 1000))
+    batch: bytes = build_batch(values, timestamp=timestamp_ms)
     return struct.pack('>i', len(batch)) + batch
 
 
@@ -64,8 +64,10 @@ def frame(key: int, version: int, *body: bytes) -> bytes:
 def produce_request(topic: Topic, first: int, sizes: Sequence[int]) -> bytes:
     """Batches with `sizes` records, for the partitions from `first` on."""
     parts = [struct.pack('>hh', -1, -1), TIMEOUT_MS, array([string(topic.name)]), struct.pack('>i', len(sizes))]
+    # Batches are reused, but not for long: a node treats records that are a minute old as an import.
+    timestamp_ms = int(time.time()) // 30 * 30_000
     for partition, records in enumerate(sizes, first):
-        parts += [struct.pack('>i', partition % topic.partitions), batch_of(records)]
+        parts += [struct.pack('>i', partition % topic.partitions), batch_of(records, timestamp_ms)]
     return frame(PRODUCE, 3, *parts)
 
 
