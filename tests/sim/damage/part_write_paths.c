@@ -32,9 +32,10 @@ static enum path path_of(const struct partition_log *log)
 {
     if (wal_client_waits(&log->wal.client)) {
         if (log->wal.direct_end <= log->sync.durable_end) {
-            return log_is_heavy(log) && disk_queue_estimate(log_disk_queue(log))->path.state == WRITE_PATH_WAL
-                       ? PATH_FLOOD
-                       : PATH_LOGGED;
+            const bool heavy = env_clock_ns(log->env) < log->wal.heavy_until_ns;
+
+            return heavy && disk_queue_estimate(log_disk_queue(log))->path.state == WRITE_PATH_WAL ? PATH_FLOOD
+                                                                                                   : PATH_LOGGED;
         }
         return log->wal.direct_end < log->written_end ? PATH_ENTERING : PATH_LEAVING;
     }
