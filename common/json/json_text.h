@@ -66,10 +66,11 @@ struct json_time {
 
 /* A string with `digits` (0 to 9) digits of the second's fraction. */
 void json_append_time(struct buffer *out, enum json_time_form form, struct json_time time, int digits);
-/* False unless `text` has this form, with at most nine digits of the fraction, and names a date that exists. */
+/* Like json_time_detect, but false unless `text` has this form. */
 MUST_USE bool json_time(struct string text, enum json_time_form form, struct json_time *time);
-/* Reads any of the forms, and tells which. It also takes what people and databases write: no seconds, a space before
- * the zone, and zones such as +01, +0100 and UTC. */
+/* The grammar of all times in options, filters and records. Reads any of the forms, and tells which. It also takes what
+ * people and databases write: no seconds, a space before the zone, and zones such as +01, +0100 and UTC. False for more
+ * than nine digits of the fraction, and for a date that does not exist. */
 MUST_USE bool json_time_detect(struct string text, enum json_time_form *form, struct json_time *time);
 
 #endif

@@ -170,7 +170,7 @@ static bool take_date(struct string *text, struct json_time *time)
            date_of_days(days).month == date.month;
 }
 
-static bool take_clock(struct string *text, bool within_day, bool lenient, struct json_time *time)
+static bool take_clock(struct string *text, bool within_day, struct json_time *time)
 {
     int64_t hours;
     int64_t minutes;
@@ -180,12 +180,12 @@ static bool take_clock(struct string *text, bool within_day, bool lenient, struc
     if (!take_digits(text, 2, 13, &hours) || (within_day && hours > 23) || !take_sixtieths(text, &minutes)) {
         return false;
     }
-    const bool has_seconds = !lenient || (text->size > 0 && text->data[0] == ':');
+    const bool has_seconds = text->size > 0 && text->data[0] == ':';
 
     if (has_seconds && !take_sixtieths(text, &seconds)) {
         return false;
     }
-    if (has_seconds && take_character(text, '.')) {
+    if (has_seconds && (take_character(text, '.') || take_character(text, ','))) {
         const size_t before = text->size;
 
         if (!take_digits(text, 1, 9, &nanos)) {
@@ -200,7 +200,7 @@ static bool take_clock(struct string *text, bool within_day, bool lenient, struc
     return true;
 }
 
-static bool take_offset(struct string *text, bool lenient, struct json_time *time)
+static bool take_offset(struct string *text, bool colon_optional, struct json_time *time)
 {
     int64_t hours;
     int64_t minutes = 0;
@@ -215,37 +215,12 @@ static bool take_offset(struct string *text, bool lenient, struct json_time *tim
     }
     const bool colon = take_character(text, ':');
 
-    if (!(colon || lenient) || ((colon || text->size > 0) && (!take_digits(text, 2, 2, &minutes) || minutes > 59))) {
+    if (!(colon || colon_optional) ||
+        ((colon || text->size > 0) && (!take_digits(text, 2, 2, &minutes) || minutes > 59))) {
         return false;
     }
     time->seconds += (hours * 3600 + minutes * 60) * (west ? 1 : -1);
     return true;
-}
-
-static bool take_clock_after_date(struct string *text, bool lenient, struct json_time *time)
-{
-    return (take_character(text, 'T') || take_character(text, 't') || take_character(text, ' ')) &&
-           take_clock(text, true, lenient, time);
-}
-
-bool json_time(struct string text, enum json_time_form form, struct json_time *time)
-{
-    bool valid;
-
-    *time = (struct json_time){.seconds = 0, .nanos = 0};
-    if (form == JSON_TIME_OF_DAY) {
-        const bool negative = take_character(&text, '-');
-
-        valid = take_clock(&text, false, false, time);
-        *time = negative ? negative_time(*time) : *time;
-    } else {
-        valid = take_date(&text, time);
-        if (valid && form != JSON_TIME_DATE) {
-            valid = take_clock_after_date(&text, false, time) &&
-                    (form == JSON_TIME_LOCAL || take_offset(&text, false, time));
-        }
-    }
-    return valid && text.size == 0;
 }
 
 bool json_time_detect(struct string text, enum json_time_form *form, struct json_time *time)
@@ -253,13 +228,15 @@ bool json_time_detect(struct string text, enum json_time_form *form, struct json
     *time = (struct json_time){.seconds = 0, .nanos = 0};
     if (text.size > 2 && text.data[2] == ':') {
         *form = JSON_TIME_OF_DAY;
-        return take_clock(&text, false, true, time) && text.size == 0;
+        return take_clock(&text, false, time) && text.size == 0;
     }
     if (!take_date(&text, time)) {
         return false;
     }
-    *form = text.size == 0 ? JSON_TIME_DATE : JSON_TIME_LOCAL;
-    if (text.size > 0 && !take_clock_after_date(&text, true, time)) {
+    const bool has_clock = take_character(&text, 'T') || take_character(&text, 't') || take_character(&text, ' ');
+
+    *form = has_clock ? JSON_TIME_LOCAL : JSON_TIME_DATE;
+    if (has_clock && !take_clock(&text, true, time)) {
         return false;
     }
     if (text.size == 0) {
@@ -267,8 +244,25 @@ bool json_time_detect(struct string text, enum json_time_form *form, struct json
     }
     *form = JSON_TIME_INSTANT;
     (void)take_character(&text, ' ');
-    /* Java's ZonedDateTime appends the zone's name in brackets. */
+    /* Java's ZonedDateTime appends the zone's name in brackets. An id such as 2026-12-24-01 is no date with a zone. */
     return string_equal(text, STRING("UTC")) ||
-           (take_offset(&text, true, time) &&
+           (take_offset(&text, has_clock, time) &&
             (text.size == 0 || (text.data[0] == '[' && text.data[text.size - 1] == ']')));
+}
+
+bool json_time(struct string text, enum json_time_form form, struct json_time *time)
+{
+    enum json_time_form found;
+
+    if (form != JSON_TIME_OF_DAY) {
+        return json_time_detect(text, &found, time) && found == form;
+    }
+    /* A time of day may also be a duration, with a sign and any number of hours. */
+    const bool negative = take_character(&text, '-');
+
+    *time = (struct json_time){.seconds = 0, .nanos = 0};
+    const bool valid = take_clock(&text, false, time) && text.size == 0;
+
+    *time = negative ? negative_time(*time) : *time;
+    return valid;
 }

@@ -151,6 +151,8 @@ static void only_times_that_exist_are_read(void **state UNUSED)
     }
     assert_true(json_time(STRING("1970-01-01 00:00:00-01:30"), JSON_TIME_INSTANT, &time));
     assert_int_equal(time.seconds, 5400);
+    assert_true(json_time(STRING("1970-01-01 00:00 -0130"), JSON_TIME_INSTANT, &time));
+    assert_int_equal(time.seconds, 5400);
     assert_false(json_time(STRING("1970-01-01T00:00:00Z"), JSON_TIME_LOCAL, &time));
 }
 

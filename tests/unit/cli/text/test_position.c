@@ -34,6 +34,9 @@ static void every_form_is_understood(void **state)
         {"2023-11-14T17:43:20-0430", {POSITION_TIME, NOW, false}},
         {"2023-11-14 22:13:20 UTC", {POSITION_TIME, NOW, false}},
         {"2023-11-14 23:13:20 +0100", {POSITION_TIME, NOW, false}},
+        {"2023-11-14 17:13:20 -0500", {POSITION_TIME, NOW, false}},
+        {"2023-11-14T17:13:20,000999999-05:00", {POSITION_TIME, NOW, false}},
+        {"2023-11-14-05:00", {POSITION_TIME, NOW - 62000000, false}},
         {"s@2023-11-14", {POSITION_TIME, NOW - 80000000, false}},
         {"e@2023-11-14T22:13", {POSITION_TIME, NOW - 20000, true}},
         {"2024-02-29", {POSITION_TIME, INT64_C(1709164800000), false}},
@@ -56,7 +59,8 @@ static void anything_else_is_refused(void **state)
                                       "s@--1h", "x@5",   "e@-h",     "- 5", "0x10", " 5",   "-9223372036854775808",
                                       "9223372036854775808", "s@-9223372036854775807d",
                                       "2023-02-29", "2023-13-01", "2023-11-14T24:00", "2023-11-14T", "2023-11-14x",
-                                      "2023-11-14T22:13+1", "1969-12-31", "2023-1-1"};
+                                      "2023-11-14T22:13+1", "1969-12-31", "2023-1-1", "22:13",
+                                      "+99999999999-01-01"};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
