@@ -135,13 +135,10 @@ async function finding(tab, cluster) {
     await tab.go("topics/shoppers");
     await search(tab, { "Key is": "customer-1" });
     await shows(tab, [records[1].value]);
-    await tab.see(/Searched only partitions? \d+/);
     await tab.inspect("records-exact-key");
-    await tab.page.getByRole("link", { name: "Search all partitions" }).click();
     await tab.see("Matched 1, scanned 31 records");
     await search(tab, { "Key is": "7" });
     await shows(tab, ["seven"]);
-    assert.match(tab.page.url(), /all_partitions=true/);
     await search(tab, { "Key is": "", "Value contains": "Zürich" });
     await shows(tab, [records[7].value]);
     await search(tab, { "Value contains": "", Where: "n >= 1", "Before (UTC)": "2024-05-01T12:03" });

@@ -81,10 +81,10 @@ static void read_options(struct reading *reading)
 
 static bool choose_partitions(struct reading *reading)
 {
-    static const char *const truths[] = {"false", "true", NULL};
+    static const char *const truths[] = {"true", "false", NULL};
     struct request *request = reading->request;
     const int64_t only = query_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN});
-    const bool all = query_word(request, "all_partitions", truths) == 1;
+    const bool all = query_word(request, "all_partitions", truths) == 0;
     const struct topic_image *topic = request_topic(request, request->name, ACL_READ);
     int32_t chosen[KEY_PARTITIONS_MAX] = {(int32_t)only};
     size_t chosen_count = only != UNKNOWN ? 1 : 0;

@@ -147,8 +147,8 @@ def an_exact_key_and_an_end_time_narrow_a_search(world):
     for partition, key, time in ((5, b'foobar', 1000), (6, b'foobar', 2000), (7, b'foobar', 3000),
                                  (6, b'foobar2', 4000)):
         put(world.api, 'keyed', b'x', key, partition=partition, timestamp=time)
-    await_equal('all partitions', ([5, 6, 7], None), lambda: found(exact_key='foobar', all_partitions='true'))
-    expect('the partitions of both partitioners', ([5, 6], [5, 6]), found(exact_key='foobar'))
+    await_equal('all partitions', ([5, 6, 7], None), lambda: found(exact_key='foobar'))
+    expect('the partitions of both partitioners', ([5, 6], [5, 6]), found(exact_key='foobar', all_partitions='false'))
     expect('a chosen partition', ([7], None), found(exact_key='foobar', partition=7))
     for origin in ('oldest', 'newest'):
         expect('before a time', ([5, 6], None), found(until=3000, **{'from': origin}))

@@ -140,11 +140,6 @@ function Results({ reader, query, restart }: { reader: Reader; query: ScanQuery;
     const { messages, phase } = state;
     const changeable = query.from === "newest" || (!live && messages.some((message) => message.dead_letter));
     useEffect(() => changed.listen(() => changeable && restart()), [changeable]);
-    // The partitioners hash a key's bytes, so one that only decodes to the typed text is in some other partition.
-    const elsewhere = phase === "end" && !state.matched && state.keyPartitions !== undefined;
-    useEffect(() => {
-        if (elsewhere) navigate(hrefWith({ all_partitions: true }), true);
-    }, [elsewhere]);
     return (
         <>
             <ScanStatus {...{ state, scan, live }} backwards={query.from === "newest"} />

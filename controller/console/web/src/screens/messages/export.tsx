@@ -39,12 +39,11 @@ async function* wholePages(reader: Reader, query: ScanQuery, wanted: number, sig
 }
 
 /** Why the file may lack matches. */
-function gaps({ stopped, unavailable, open_transactions, key_partitions }: Schema<"Messages">): string[] {
+function gaps({ stopped, unavailable, open_transactions }: Schema<"Messages">): string[] {
     return [
         stopped === "limit" || stopped === "time" ? "The export stopped at its limit; more messages may match." : "",
         unavailable.length ? `${plural(unavailable.length, "partition")} could not be read.` : "",
         open_transactions.length ? "Open transactions withhold further records." : "",
-        key_partitions ? "Only the key's default partitions were read." : "",
     ].filter(Boolean);
 }
 

@@ -18,7 +18,6 @@ export function scanQuery(params: Params): ScanQuery & { from: Start } {
         partition: parseNumber(params.partition),
         until: from === "end" ? undefined : parseInteger(params.until),
         exact_key: params.exact_key || undefined,
-        all_partitions: params.all_partitions === "true" || undefined,
         where: params.where || undefined,
         columns: params.columns ?? "",
         key: params.key || undefined,

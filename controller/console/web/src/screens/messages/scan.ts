@@ -31,7 +31,6 @@ export interface ScanState {
     unavailable: Messages["unavailable"];
     openTransactions: Messages["open_transactions"];
     /** The partitions to which an exact key has narrowed the search. */
-    keyPartitions?: Messages["key_partitions"];
     undecoded: number;
     decodeError?: string;
     error?: ApiError;
@@ -87,7 +86,6 @@ export class Scan {
             remaining: BigInt(page.remaining_records),
             unavailable: page.unavailable,
             openTransactions: page.open_transactions,
-            keyPartitions: page.key_partitions,
             undecoded: this.state.undecoded + page.undecoded_records,
             decodeError: this.state.decodeError ?? page.decode_error ?? undefined,
         };

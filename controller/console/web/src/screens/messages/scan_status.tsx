@@ -66,13 +66,6 @@ export function ScanStatus(props: { state: ScanState; scan: Scan; live: boolean;
                     <ErrorText error={state.error} />
                 </Notice>
             )}
-            {state.keyPartitions && (
-                <Notice tone="info">
-                    Searched only partition{state.keyPartitions.length > 1 && "s"} {state.keyPartitions.join(" and ")},
-                    where the default partitioners put this key. An encoded key, or one from before partitions were
-                    added, may be elsewhere. <a href={hrefWith({ all_partitions: true })}>Search all partitions</a>
-                </Notice>
-            )}
             {state.notices.map((notice) => (
                 <Notice key={notice} tone="warn">
                     <Text value={notice} />
