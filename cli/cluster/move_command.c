@@ -8,6 +8,7 @@
 #include "cli/reassignment/progress.h"
 #include "cli/text/text.h"
 #include "cli/text/text_file.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/json/json_place.h"
 
@@ -191,13 +192,42 @@ static struct reassignment_row *read_plan(const char *name, struct string text, 
     return rows;
 }
 
-/* Returns as reassignments_apply, and -1 also if the plan does not fit. */
+/* The controller judges each row alone, so it would start the others. False after an error line. */
+static bool plan_names_known_nodes(struct server *server, const struct reassignment_row *rows, size_t count)
+{
+    struct reply reply;
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "apply the plan", &reply);
+    bool valid = cluster != NULL;
+
+    for (const struct reassignment_row *row = rows; valid && row < rows + count; row++) {
+        for (int32_t i = 0; valid && i < row->count; i++) {
+            bool known = false;
+
+            for (int32_t k = 0; k < cluster->brokers_count; k++) {
+                known = known || cluster->brokers[k].broker_id == row->replicas[i];
+            }
+            valid = known && !ids_have(row->replicas, i, row->replicas[i]);
+            if (!valid) {
+                cli_error("nothing was started: the plan for %.*s-%d names node %d%s", STRING_ARGS(row->topic),
+                          row->partition, row->replicas[i], known ? " twice" : ", which the cluster does not have");
+                cli_hint("list the nodes: millrace node ls");
+            }
+        }
+    }
+    reply_deinit(&reply);
+    return valid;
+}
+
+/* Returns as reassignments_apply, and -1 also if the plan does not fit the cluster. */
 static int64_t start_reassignments(const struct cli *cli, struct server *server, struct reassignment_row *rows,
                                    size_t count, const struct buffer *log_dirs)
 {
     const bool forced = arguments_has(&cli->arguments, "force");
     struct cluster_space space;
 
+    if (!plan_names_known_nodes(server, rows, count)) {
+        return -1;
+    }
     cluster_space_init(&space, server);
     const bool fits = cluster_space_check(&space, rows, count, (const void *)log_dirs->data,
                                           log_dirs->size / sizeof(struct log_dir_move), !forced);

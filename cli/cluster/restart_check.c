@@ -1,13 +1,15 @@
-/* millrace node restart-check: whether a node may stop now (common/metadata/restart_rule.h). It needs Kafka's requests
- * only, so it also works while the previous release is being upgraded. What cannot be found out counts as unsafe,
- * except the state of the node's certificate files. */
+/* millrace node restart-check: whether a node may stop now (common/metadata/restart_rule.h), together with the
+ * controller on its machine. It needs Kafka's requests only, so it also works while the previous release is being
+ * upgraded. What cannot be found out counts as unsafe, except the state of the node's certificate files. */
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
+#include "cli/client/voters.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/node_command.h"
 #include "cli/text/text.h"
 #include "common/base/ids.h"
 #include "common/metadata/restart_rule.h"
+#include "common/rpc/cluster_rules.h"
 #include "common/wire/error.h"
 #include "wire/list_partition_reassignments.h"
 
@@ -36,11 +38,14 @@ struct restart_check {
     struct cli *cli;
     int32_t node_id;
     struct arena arena;
-    struct reply cluster_reply, topics_reply, moves_reply, configs_reply;
+    struct reply cluster_reply, quorum_reply, topics_reply, moves_reply, configs_reply;
     const struct list_partition_reassignments_response *moves;
     int32_t *serving; /* the nodes that respond */
     int32_t serving_count;
     bool controlled; /* a controller is active */
+    int32_t voter_id; /* the controller on the node's machine; -1: none */
+    struct voter_restart voter;
+    bool voter_needed; /* the quorum cannot spare it */
     struct string start_problem; /* why the node would not start again; null: it knows of nothing */
     struct blocker *blockers;
     struct blocker **last;
@@ -96,9 +101,8 @@ static bool find_serving_nodes(struct restart_check *check, struct server *serve
  * with old metadata. False after an error line. */
 static bool find_controller(struct restart_check *check, struct server *server)
 {
-    struct reply reply;
     const struct describe_quorum_response *body =
-        server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
+        server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &check->quorum_reply);
     const bool denied = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
 
     check->controlled = body != NULL && body->error_code == ERROR_NONE && body->topics_count == 1 &&
@@ -106,8 +110,46 @@ static bool find_controller(struct restart_check *check, struct server *server)
     if (denied) {
         (void)server_check(server, WHAT, body->error_code, body->error_message);
     }
-    reply_deinit(&reply);
     return !denied;
+}
+
+/* The node's host, or null if it shares that with another node, as in a local cluster. */
+static struct string own_host(const struct restart_check *check)
+{
+    const struct describe_cluster_response *cluster = reply_body(&check->cluster_reply);
+    struct string host = STRING_NULL;
+    int32_t sharing = 0;
+
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        host = cluster->brokers[i].broker_id == check->node_id ? cluster->brokers[i].host : host;
+    }
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        sharing += string_equal(cluster->brokers[i].host, host);
+    }
+    return sharing == 1 ? host : STRING_NULL;
+}
+
+/* A reboot also stops the controller that has the node's host name. */
+static void check_voter(struct restart_check *check)
+{
+    const struct describe_quorum_response *quorum = reply_body(&check->quorum_reply);
+    const struct string host = own_host(check);
+
+    for (int32_t i = 0; host.data != NULL && i < quorum->nodes_count && !check->voter_needed; i++) {
+        const struct describe_quorum_response_nodes *node = &quorum->nodes[i];
+        const struct voter_restart voter = voter_restart_of(quorum_of(quorum), node->node_id);
+
+        if (node->listeners_count > 0 && string_equal(node->listeners->host, host) &&
+            voter.verdict != VOTER_RESTART_UNKNOWN_ID) {
+            const bool unavoidable = voter.verdict == VOTER_RESTART_UNAVOIDABLE;
+
+            check->voter_id = node->node_id;
+            check->voter = voter;
+            check->voter_needed = voter.verdict != VOTER_RESTART_SAFE &&
+                                  !(unavoidable && arguments_has(&check->cli->arguments, "ignore-unavoidable"));
+            check->unavoidable = check->unavoidable || (unavoidable && check->voter_needed);
+        }
+    }
 }
 
 static bool is_in_sync(const struct metadata_response_topics_partitions *partition, int32_t node_id)
@@ -240,6 +282,8 @@ static void print_json(const struct restart_check *check, bool safe)
     json_member_number(json, "node", check->node_id);
     json_member_bool(json, "safe", safe);
     json_member_bool(json, "controller_active", check->controlled);
+    json_member_known(json, "controller", check->voter_id);
+    json_member_bool(json, "controller_needed", check->voter_needed);
     json_member_string(json, "start_problem", check->start_problem);
     json_member_number(json, "ignored", check->ignored_count);
     json_name(json, "blockers");
@@ -287,14 +331,21 @@ static void print_text(const struct restart_check *check, bool safe)
 {
     struct buffer *text = &check->cli->text;
 
-    buffer_append_format(text, "Node %d may %sstop now", check->node_id, safe ? "" : "not ");
+    buffer_append_format(text, "Node %d", check->node_id);
+    if (check->voter_id >= 0) {
+        buffer_append_format(text, " and controller %d, which shares its machine,", check->voter_id);
+    }
+    buffer_append_format(text, " may %sstop now", safe ? "" : "not ");
     if (!check->controlled) {
         buffer_append_format(text, ": no active controller responds, so its partitions would get no new leader");
     } else if (check->start_problem.data != NULL) {
         buffer_append_format(text, ": ");
         text_append_shown(text, check->start_problem);
+    } else if (check->voter_needed) {
+        buffer_append_format(text, ": %d of the %d voters would remain in sync, which is no majority",
+                             check->voter.remaining, check->voter.voters);
     } else if (!safe) {
-        buffer_append_format(text, ": %d partition%s it\n", check->blocker_count,
+        buffer_append_format(text, ": %d partition%s the node\n", check->blocker_count,
                              check->blocker_count == 1 ? " needs" : "s need");
     } else if (check->ignored_count > 0) {
         buffer_append_format(text, "; %d partition%s will be unavailable meanwhile", check->ignored_count,
@@ -305,13 +356,16 @@ static void print_text(const struct restart_check *check, bool safe)
     buffer_clear(text);
     if (check->blocker_count > 0) {
         print_blockers(check);
+    } else if (check->voter_needed) {
+        cli_hint(check->unavoidable ? "waiting does not help; accept the outage: --ignore-unavoidable"
+                                    : "see what millrace quorum reports, and wait for the others: --wait");
     }
 }
 
 /* Returns the exit code. Sets `last` if waiting cannot help. Prints a verdict if the node may stop or `last` is set. */
 static int check_once(struct cli *cli, int32_t node_id, bool *last)
 {
-    struct restart_check check = {.cli = cli, .node_id = node_id};
+    struct restart_check check = {.cli = cli, .node_id = node_id, .voter_id = -1};
     struct server *server = cli_node(cli);
     int code = EXIT_FAILED;
 
@@ -319,14 +373,19 @@ static int check_once(struct cli *cli, int32_t node_id, bool *last)
     check.last = &check.blockers;
     if (server != NULL && sees_all_topics(server) && find_controller(&check, server) &&
         find_serving_nodes(&check, server) && (!check.controlled || check_topics(&check, server))) {
-        code = check.controlled && check.blocker_count == 0 && check.start_problem.data == NULL ? EXIT_DONE
-                                                                                                : EXIT_UNSAFE;
+        if (check.controlled) {
+            check_voter(&check);
+        }
+        const bool needed = check.blocker_count > 0 || check.voter_needed;
+
+        code = check.controlled && !needed && check.start_problem.data == NULL ? EXIT_DONE : EXIT_UNSAFE;
         *last = *last || check.unavoidable;
         if (*last || code == EXIT_DONE) {
             (cli->json ? print_json : print_text)(&check, code == EXIT_DONE);
         }
     }
     reply_deinit(&check.cluster_reply);
+    reply_deinit(&check.quorum_reply);
     reply_deinit(&check.topics_reply);
     reply_deinit(&check.moves_reply);
     reply_deinit(&check.configs_reply);

@@ -350,17 +350,16 @@ static void look_at_node(struct probe *probe, struct health *health,
     }
 }
 
-/* One node answers the probes of all that advertise its address, so each of them seems to be online. */
-static void look_for_shared_address(const struct probe *probes, const struct describe_cluster_response_brokers *nodes,
-                                    int32_t index, struct health *health)
+/* A node answers the probes of all whose addresses lead to it, so each of them seems to be online. */
+static void look_for_shared_address(const struct probe *probe, const struct describe_cluster_response_brokers *node,
+                                    struct health *health)
 {
-    for (int32_t i = 0; i < index && !nodes[index].is_fenced; i++) {
-        if (!nodes[i].is_fenced && probes[i].server == probes[index].server) {
-            problems_add(&health->observed, PROBLEM_ADDRESS_SHARED,
-                         "nodes %d and %d both advertise %s: correct advertised.listeners", nodes[i].broker_id,
-                         nodes[index].broker_id, probes[i].server->name);
-            return;
-        }
+    const struct describe_cluster_response *body = probe->problems.done ? reply_body(&probe->problems) : NULL;
+
+    if (!node->is_fenced && body != NULL && body->self_count > 0 && body->self->id != node->broker_id) {
+        problems_add(&health->observed, PROBLEM_ADDRESS_SHARED,
+                     "the address of node %d, %s, leads to node %d: correct advertised.listeners", node->broker_id,
+                     probe->server->name, body->self->id);
     }
 }
 
@@ -546,7 +545,7 @@ static bool look_at_listed_nodes(struct session *session, struct overview *overv
     take_cluster(body, health);
     for (int32_t i = 0; i < body->brokers_count; i++) {
         look_at_node(&probes[i], health, &body->brokers[i]);
-        look_for_shared_address(probes, body->brokers, i, health);
+        look_for_shared_address(&probes[i], &body->brokers[i], health);
     }
     if (body->brokers_count == 0) {
         problems_add_no_nodes(&health->observed);

@@ -2,11 +2,14 @@
  * written whole only once. Later runs change single entries, and leave every other byte alone. */
 #include "cli/setup/setup.h"
 #include "cli/tools/monitoring_files.h"
+#include "common/base/version.h"
 #include "common/config/monitoring_config.h"
 
 #include <string.h>
 
 #define CONFIG_FILE "prometheus/prometheus.yml"
+#define ALERTS_FILE "prometheus/alerts.yml"
+#define ALERTS_MARK "# For Millrace " MILLRACE_VERSION ". Another release's generate cluster replaces this file.\n"
 #define ALERTMANAGER_PORT 9093
 
 static struct scrape_target target_of(struct setup *setup, const struct setup_host *host, enum setup_role role)
@@ -205,17 +208,34 @@ static bool set_alertmanager(struct setup *setup, const char *targets, const cha
     return false;
 }
 
-/* The files that only a new cluster gets. */
-static bool plan_rules_and_password(struct setup *setup)
+/* Teams edit the alerts too, so those of this release stay, and those of another are kept beside the new ones. */
+static bool plan_alerts(struct setup *setup)
 {
     struct buffer alerts = {0};
+    const char *present = NULL;
+
+    if (!setup_read(setup, ALERTS_FILE, false, &present)) {
+        return false;
+    }
+    if (present == NULL || strstr(present, ALERTS_MARK) == NULL) {
+        buffer_append_format(&alerts, "%s", ALERTS_MARK);
+        monitoring_append_alerts(&alerts);
+        if (present != NULL) {
+            setup_plan(setup, "prometheus/alerts.previous.yml", present);
+        }
+        setup_plan(setup, ALERTS_FILE, setup_take_text(setup, &alerts));
+    }
+    return true;
+}
+
+/* Only a new cluster gets this file. */
+static bool plan_password(struct setup *setup)
+{
     const char *password = NULL;
 
     if (!setup_read(setup, "prometheus.password", true, &password)) {
         return false;
     }
-    monitoring_append_alerts(&alerts);
-    setup_plan(setup, "prometheus/alerts.yml", setup_take_text(setup, &alerts));
     setup_plan(setup, "prometheus/" PASSWORD_FILE, password);
     return true;
 }
@@ -227,7 +247,7 @@ bool setup_plan_scraping(struct setup *setup)
     const char *config = NULL;
 
     if (!setup_read(setup, "authority.pem", true, &authority) || !setup_read(setup, CONFIG_FILE, false, &config) ||
-        (setup->old_count == 0 && !plan_rules_and_password(setup))) {
+        !plan_alerts(setup) || (setup->old_count == 0 && !plan_password(setup))) {
         return false;
     }
     setup_plan(setup, "prometheus/" CA_FILE, authority);

@@ -101,6 +101,17 @@ class Generate(unittest.TestCase):
         (self.home / "cluster/prometheus/prometheus.yml").write_text("edited")
         self.assertNotIn("prometheus/prometheus.yml", self.generate("e.example:r1"))
 
+    def test_the_alerts_of_another_release_are_replaced_and_kept(self) -> None:
+        self.generate(HOSTS)
+        alerts = self.home / "cluster/prometheus/alerts.yml"
+        generated = alerts.read_text()
+        alerts.write_text(generated + "# edited\n")
+        self.assertEqual(self.generate(""), set())
+        alerts.write_text("groups: []\n")
+        self.assertEqual(self.generate(""), {"prometheus/alerts.yml", "prometheus/alerts.previous.yml"})
+        self.assertEqual(alerts.read_text(), generated)
+        self.assertEqual(alerts.with_name("alerts.previous.yml").read_text(), "groups: []\n")
+
     def test_only_a_new_cluster_gets_a_name(self) -> None:
         self.generate(HOSTS + " --name eu.west")
         config = self.home / "cluster/prometheus/prometheus.yml"

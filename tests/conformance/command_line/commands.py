@@ -115,6 +115,9 @@ class Commands:
         self.refused('LOG_DIR_NOT_FOUND', 'move', 'apply', '-', text=plan(['/no/such/directory']))
         for malformed in ([], ['any', 'any'], ['relative'], [1], 'any'):
             self.refused('log_dirs', 'move', 'apply', '-', text=plan(malformed))
+        for replicas in ([1, 99], [1, 1]):
+            rows = [{'topic': 'orders', 'partition': i, 'replicas': each} for i, each in enumerate(([2], replicas))]
+            self.refused('nothing was started', 'move', 'apply', '-', text=json.dumps({'partitions': rows}))
 
     def aborted_transaction(self):
         def begin():

@@ -103,7 +103,7 @@ def nodes_at_one_address_are_unhealthy():
             settings = ('node.id=2', f'log.dirs={folder}/second', f'http.port={free_port()}',
                         f'listeners=PLAINTEXT://127.0.0.1:{free_port()}',
                         f'advertised.listeners=PLAINTEXT://{cluster.bootstrap}')
-            verdict = f'Unhealthy: nodes 1 and 2 both advertise {cluster.bootstrap}'
+            verdict = f'Unhealthy: the address of node 2, {cluster.bootstrap}, leads to node 1'
             with ServerProcess([f'{MILLRACE}-node', '--config', f'{cluster.directory}/node-1.properties',
                                 *(word for each in settings for word in ('--set', each))]) as second:
                 try:

@@ -350,6 +350,24 @@ def restart_check_names_the_partitions(folder):
         cluster.dev('down')
 
 
+def restart_check_covers_the_machine(folder):
+    cluster = Cluster(directory=os.path.join(folder, 'machine'))
+
+    def verdict():
+        done = subprocess.run([MILLRACE, 'node', 'restart-check', '1', '-b', cluster.bootstrap, '-o', 'json',
+                               '--ignore-unavoidable'], check=False, capture_output=True, text=True,
+                              timeout=2 * HANG_SECONDS)
+        return done.returncode, json.loads(done.stdout or '{}').get('controller_needed')
+
+    cluster.dev('up', '--controllers', '3', '--nodes', '1', '--port', str(cluster_port()))
+    try:
+        wait_until('a quorum that can spare a voter', HANG_SECONDS, lambda: verdict() == (0, False))
+        cluster.kill('controller', 103)
+        wait_until('the refusal', HANG_SECONDS, lambda: verdict() == (EXIT_UNSAFE, True))
+    finally:
+        cluster.dev('down')
+
+
 def a_removed_controller_and_a_restore(folder):
     cluster = Cluster(directory=os.path.join(folder, 'shrinking'))
 
@@ -413,6 +431,7 @@ def run(suite):
             cluster.stop_all()
         suite.test('doctor_names_clocks_disks_and_identities', operations_doctor.names_clocks_disks_and_identities)
         suite.test('restart_check_names_the_partitions', restart_check_names_the_partitions, folder)
+        suite.test('restart_check_covers_the_machine', restart_check_covers_the_machine, folder)
         suite.test('scrub_reports_damage_and_absent_nodes', scrub_reports_damage_and_absent_nodes, folder)
         suite.test('a_removed_controller_and_a_restore', a_removed_controller_and_a_restore, folder)
         operations_server.run(suite, folder)
