@@ -4,7 +4,7 @@
  *
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
 #include "cli/produce/batch_widening.h"
-#include "cli/produce/key_warning.h"
+#include "cli/produce/key_placement.h"
 #include "cli/produce/produce_commands.h"
 #include "cli/produce/produce_source.h"
 #include "cli/text/times.h"
@@ -36,7 +36,7 @@ struct run {
     const struct produce_setup *setup;
     struct produce_source source;
     struct record_encoder encoder;
-    struct key_warning key_warning;
+    struct key_placement key_placement;
     struct batch_widening widening;
     bool interrupted;
     bool zone_noted;
@@ -75,9 +75,8 @@ static void add_record(struct run *run, const struct produce_record *record)
 {
     struct produce *produce = run->produce;
     struct record_draft draft = record->draft;
-    int32_t partition =
+    const int32_t named =
         run->setup->partition != PRODUCE_PARTITION_ANY ? (int32_t)run->setup->partition : record->partition;
-    const bool named = partition != PRODUCE_PARTITION_ANY;
 
     if (record->zone_assumed && !run->zone_noted) {
         run->zone_noted = true;
@@ -86,15 +85,17 @@ static void add_record(struct run *run, const struct produce_record *record)
     if (draft.timestamp == TIMESTAMP_NONE) {
         draft.timestamp = env_wall_ms(produce->session->env);
     }
-    if (!named) {
-        partition = producer_choose(&produce->producer, draft.key);
-    }
-    if (partition >= produce->producer.partition_count) {
+    if (named >= produce->producer.partition_count) {
         produce->producer.failed++;
-        produce_complain(produce, partition, "the metadata", ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
+        if (produce_count_error(produce)) {
+            cli_error("a record names partition %d, but %.*s has only %d", named, STRING_ARGS(produce->routes.topic),
+                      produce->producer.partition_count);
+            cli_hint("without its member \"partition\", a record is placed by its key");
+        }
         return;
     }
-    key_warning_check(&run->key_warning, produce, draft.key, partition, named);
+    const int32_t partition = key_placement_choose(&run->key_placement, produce, draft.key, named);
+
     if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
         if (produce_count_error(produce)) {
             cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
@@ -453,7 +454,7 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
     session_destroy(produce->session);
     produce_source_deinit(&run.source);
     record_encoder_close(&run.encoder);
-    memory_free(run.key_warning.keys);
+    memory_free(run.key_placement.keys);
     return code;
 }
 

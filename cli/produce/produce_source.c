@@ -122,8 +122,16 @@ static void read_work(struct env_job *job)
     source->got = read_some(source->descriptor, &source->text);
 }
 
-/* Unless an option says how to split the input, a binary file is one record. A pipe is still split into lines, because
- * it may never end. Decides by the first read, and leaves UTF-16 to produce_input_next, which refuses it. */
+static void refuse_input(struct produce_source *source, const char *reason)
+{
+    complain(source, "%s %s, so none of it was sent", source_name(source), reason);
+    cli_hint("send it as one record with --whole, or each line as a record with -D '\\n'");
+    source->through = true;
+    buffer_clear(&source->text);
+}
+
+/* Unless an option says how to split the input, a binary file is one record. A binary pipe is refused, because it may
+ * never end. Decides by the first read, and leaves UTF-16 to produce_input_next, which refuses it. */
 static void recognize(struct produce_source *source)
 {
     struct produce_input *input = &source->input;
@@ -138,7 +146,7 @@ static void recognize(struct produce_source *source)
 
     if (separator.data != NULL) {
         if (memchr(start.data, '\0', start.size) != NULL && memchr(separator.data, '\0', separator.size) == NULL) {
-            cli_note("warning: %s is not UTF-8 text, but is split into lines", source_name(source));
+            refuse_input(source, "is not UTF-8 text");
         }
         return;
     }
@@ -146,18 +154,14 @@ static void recognize(struct produce_source *source)
     if (input->is_text || !produce_is_binary(start)) {
         return;
     }
-    input->options.whole = !is_standard_input(source) || (fstat(STDIN_FILENO, &file) == 0 && S_ISREG(file.st_mode));
-    if (input->options.whole && produce_is_ambiguous(start)) {
-        complain(source, "%s has both lines and control characters, so none of it was sent", source_name(source));
-        cli_hint("send each line as a record with -D '\\n', or the file as one record with --whole");
-        input->options.whole = false;
-        source->through = true;
-        buffer_clear(&source->text);
-    } else if (input->options.whole) {
+    if (is_standard_input(source) && (fstat(STDIN_FILENO, &file) != 0 || !S_ISREG(file.st_mode))) {
+        refuse_input(source, "is not text");
+    } else if (produce_is_ambiguous(start)) {
+        refuse_input(source, "has both lines and control characters");
+    } else {
+        input->options.whole = true;
         cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)",
                  source_name(source));
-    } else {
-        cli_note("warning: standard input is not text, but is split into lines (--whole sends it as one record)");
     }
 }
 
@@ -261,7 +265,10 @@ enum status produce_source_next(struct produce_source *source, struct produce_re
     } else if (status != STATUS_OK) {
         complain(source, "%s, %s %" PRId64 ": %s", source_name(source),
                  source->options->delimiter.data == NULL ? "line" : "record", source->input.number, why);
-        source->through = source->through || source->input.stopped;
+        if (source->input.stopped) {
+            source->through = true;
+            cli_note("the rest of %s is not sent", source_name(source));
+        }
     }
     for (size_t i = 0; status == STATUS_OK && i < record->ignored_count; i++) {
         report_ignored(source, record->ignored[i]);

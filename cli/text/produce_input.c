@@ -5,6 +5,7 @@
 #include "cli/text/text.h"
 #include "common/base/assert.h"
 #include "common/base/encoding.h"
+#include "common/json/json.h"
 
 #define ARENA_LIMIT (4u * PRODUCE_PIECE_MAX)
 /* Consumed text is moved out once it is this much. */
@@ -204,18 +205,20 @@ static void plain_record(const struct produce_input *input, struct bytes piece, 
     record->draft.value = empty_or(piece, null);
 }
 
-enum status produce_input_next(struct produce_input *input, struct produce_record *record, const char **why)
+/* Whether `text` begins a JSON object or array and does not end it, like the first line of an indented document. */
+static bool opens_json(struct bytes text, struct arena *arena)
 {
-    struct bytes piece;
-    const enum status status = input->stopped ? STATUS_END : next_record(input, &piece);
+    struct json_value *value;
+    size_t error_at;
 
-    if (status != STATUS_OK) {
-        input->stopped = input->stopped || status != STATUS_END;
-        *why = status == STATUS_TOO_LARGE ? "the record is longer than 64 MiB"
-               : status == STATUS_INVALID ? TEXT_IS_UTF16 ", or send its bytes unchanged with --whole"
-                                          : NULL;
-        return status;
-    }
+    return text.size > 0 && (text.data[0] == '{' || text.data[0] == '[') &&
+           json_read((struct string){(const char *)text.data, text.size}, arena, &value, &error_at) == STATUS_INVALID &&
+           error_at == text.size;
+}
+
+static enum status read_piece(struct produce_input *input, struct bytes piece, struct produce_record *record,
+                              const char **why)
+{
     arena_reset(&input->arena);
     *record = (struct produce_record){
         .draft = {.timestamp = TIMESTAMP_NONE,
@@ -224,11 +227,35 @@ enum status produce_input_next(struct produce_input *input, struct produce_recor
                   .header_count = input->options.header_count},
         .partition = PRODUCE_PARTITION_ANY,
     };
-    if (input->options.json) {
-        return produce_json_read(piece, &input->arena, record, why);
+    if (!input->options.json) {
+        plain_record(input, piece, record);
     }
-    plain_record(input, piece, record);
-    return STATUS_OK;
+    if (!input->fits && is_lines(input) &&
+        opens_json(input->options.json ? piece : record->draft.value, &input->arena)) {
+        *why = "the JSON does not end on this line; send the input as one record with --whole, or put each record on "
+               "one line, as jq -c does";
+        return STATUS_INVALID;
+    }
+    return input->options.json ? produce_json_read(piece, &input->arena, record, why) : STATUS_OK;
+}
+
+enum status produce_input_next(struct produce_input *input, struct produce_record *record, const char **why)
+{
+    struct bytes piece;
+    enum status status = input->stopped ? STATUS_END : next_record(input, &piece);
+
+    if (status != STATUS_OK) {
+        input->stopped = input->stopped || status != STATUS_END;
+        *why = status == STATUS_TOO_LARGE ? "the record is longer than 64 MiB"
+               : status == STATUS_INVALID ? TEXT_IS_UTF16 ", or send its bytes unchanged with --whole"
+                                          : NULL;
+        return status;
+    }
+    status = read_piece(input, piece, record, why);
+    /* If the first piece is no record, the input has another shape, and later pieces may be records only by chance. */
+    input->fits = input->fits || status == STATUS_OK;
+    input->stopped = !input->fits;
+    return status;
 }
 
 bool produce_input_unfinished(const struct produce_input *input)

@@ -37,7 +37,8 @@ struct produce_input {
     size_t searched; /* no delimiter begins in [at, searched) */
     bool ended;
     bool is_text;    /* set by the caller: lines with control characters are trimmed like others */
-    bool stopped;    /* a piece was too large, or the text is UTF-16: the rest is ignored */
+    bool fits;       /* a piece has become a record */
+    bool stopped;    /* a piece was too large, or the first one was no record: the rest is ignored */
     int64_t number;  /* of the last piece, from 1; blank lines count */
     struct arena arena; /* of the last record */
 };

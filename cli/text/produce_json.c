@@ -197,8 +197,8 @@ static enum status check_absence(const struct fields *fields, const struct produ
                                  const char **why)
 {
     if (record->ignored_count > 0) {
-        *why = explain(arena, "no value, and \"%.*s\" is not a known field; a tombstone needs a null value",
-                       record->ignored[0]);
+        *why = explain(arena, "--json expects exported records, but this has \"%.*s\" and no value (null for a "
+                              "tombstone); to send each line as it is, leave --json out", record->ignored[0]);
         return STATUS_INVALID;
     }
     if (fields->of[FIELD_KEY] == NULL && fields->of[FIELD_HEADERS] == NULL) {

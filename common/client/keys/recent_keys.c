@@ -270,7 +270,7 @@ static enum partitioner best_partitioner(const struct recent_keys *keys)
     return best;
 }
 
-const char *recent_keys_partitioner(const struct recent_keys *keys)
+static const char *followed_partitioner(const struct recent_keys *keys)
 {
     const enum partitioner best = best_partitioner(keys);
     const bool followed = keys->count >= SAMPLE_KEYS_FOR_HASH && is_most_of_sample(keys, keys->fits[best]);
@@ -278,11 +278,22 @@ const char *recent_keys_partitioner(const struct recent_keys *keys)
     return followed ? PARTITIONER_NAMES[best] : NULL;
 }
 
+int32_t recent_keys_place(const struct recent_keys *keys, struct bytes key, int32_t partition_count)
+{
+    if (followed_partitioner(keys) != NULL) {
+        return partitioner_place(best_partitioner(keys), key, partition_count);
+    }
+    const int32_t by_default = partitioner_place(PARTITIONER_MURMUR2_RANDOM, key, partition_count);
+    const int32_t seen = sample_find(keys, key_fingerprint(key), by_default);
+
+    return seen >= 0 ? seen : by_default;
+}
+
 bool recent_keys_placed_unlike(const struct recent_keys *keys, struct bytes key, int32_t partition, bool named,
                                char warning[KEY_WARNING_SIZE])
 {
     const int32_t seen = sample_find(keys, key_fingerprint(key), partition);
-    const char *followed = recent_keys_partitioner(keys);
+    const char *followed = followed_partitioner(keys);
     const int32_t expected = partitioner_place(best_partitioner(keys), key, keys->partition_count);
 
     if (seen == partition) {

@@ -25,19 +25,24 @@ def partitioners_agree_with_librdkafka(records):
     expect_in('error', 'consistent_random', records.call('produce', 'fnv1a', '-X', 'partitioner=crc', code=2).stderr)
 
 
-def unusual_keys_are_warned_of(records):
+def keys_join_their_earlier_records(records):
     def errors(topic, *words, text='v', **login):
         return records.call('produce', topic, *words, text=text, **login).stderr
+
+    def expect_placed_by_crc():
+        expect('misplaced keys', [], [row for row in records.read('crc', '--json')[0] if row['key'] != 'foobar'
+                                      and row['partition'] != zlib.crc32(row['key'].encode()) % 6])
 
     records.topic('crc', *({'key': key, 'value': 1, 'partition': zlib.crc32(key.encode()) % 6} for key in KEYS),
                   partitions=6)
     tombstones = ''.join(key + ':\n' for key in KEYS)
-    for _ in range(2):
-        expect('hints', 1, errors('crc', '-K', ':', '-Z', text=tombstones).count('-X partitioner=consistent_random'))
-    expect_in('a new key', 'puts it in partition 5', errors('crc', '--json', text='{"key": "foobar", "value": 1}'))
+    expect('a warning', False, 'warning' in errors('crc', '-K', ':', '-Z', text=tombstones + 'foobar:new'))
+    expect_placed_by_crc()
+    expect_in('a named partitioner', 'puts it in partition 5', errors('crc', '-k', 'foobar', '-Xpartitioner=murmur2'))
     expect_in('quotes', 'in quotes instead of plain text', errors('crc', '-k', '"ann"'))
-    errors('crc', '-K', ':', '-Z', '-X', 'partitioner=consistent_random', text=tombstones * 70)
-    expect_in('after many tombstones', 'consistent_random', errors('crc', '-K', ':', '-Z', text=tombstones))
+    for copies in (70, 1):
+        errors('crc', '-K', ':', '-Z', text=tombstones * copies)
+    expect_placed_by_crc()
     expect('fetches without the check', False, 'Fetch' in errors('crc', '-k', 'ann', '--trace', '--no-key-check'))
     records.topic('objects', {'key': '{"id":5}', 'value': 1})
     expect('JSON keys', [False, True, True], ['blanks or quotes' in errors('objects', '-Z', '-K|', text=key + '|')
@@ -48,6 +53,9 @@ def unusual_keys_are_warned_of(records):
 
     records.topic('custom', *({'key': key, 'value': 1, 'partition': 0} for key in KEYS), partitions=6)
     expect('a named partition warns', False, 'warning' in errors('custom', '-k', 'new', '-p', '1'))
+    errors('custom', '-K', ':', '-Z', text=tombstones)
+    expect('partitions of the tombstones', {0},
+           {row['partition'] for row in records.read('custom', '--json')[0] if row['payload'] is None})
     expect_in('a known key', 'records are in partition 0', errors('custom', '-k', KEYS[0], '-p', '1'))
     expect_in('an unknown key', 'no single known partitioner', errors('custom', '-k', 'newer'))
     for topic, key, form in (('longs', 'AAAAAAAAACo=', 'an 8-byte integer'), ('framed', 'AAAAAAQCYQ==', 'schema 4')):
@@ -144,6 +152,6 @@ def seeks_shift_and_copy(records):
     expect('the queue', [3], records.read('chores', '--queue', '-c', '1')[0])
 
 
-TESTS = (partitioners_agree_with_librdkafka, unusual_keys_are_warned_of, last_records_are_counted,
+TESTS = (partitioners_agree_with_librdkafka, keys_join_their_earlier_records, last_records_are_counted,
          filters_tell_what_they_may_miss, a_change_names_the_selected_profile, seeks_shift_and_copy,
          times_of_debezium_stay_numbers)

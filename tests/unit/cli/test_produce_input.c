@@ -295,6 +295,8 @@ static void json_without_a_value_deletes_only_if_it_says_so(void **state)
     struct fixture *fixture = *state;
 
     begin(fixture, (struct produce_input_options){.json = true});
+    add(fixture, "{\"value\":\"good\"}\n");
+    assert_next(fixture, NULL, "good");
     for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
         add(fixture, bad[i]);
         add(fixture, "\n");
@@ -302,7 +304,7 @@ static void json_without_a_value_deletes_only_if_it_says_so(void **state)
     }
     add(fixture, "{\"valu\":1}\n{\"key\":\"k\"}\n{\"key\":\"k\",\"value\":null,\"x\":1}\n");
     assert_int_equal(next(fixture), STATUS_INVALID);
-    assert_string_equal(fixture->why, "no value, and \"valu\" is not a known field; a tombstone needs a null value");
+    assert_non_null(strstr(fixture->why, "this has \"valu\" and no value"));
     assert_next(fixture, "k", NULL);
     assert_next(fixture, "k", NULL);
 }
@@ -377,12 +379,13 @@ static void bad_json_lines_are_refused_one_by_one(void **state)
 
     begin(fixture, (struct produce_input_options){.json = true});
     for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
+        add(fixture, "{\"value\":\"good\"}\n");
         add(fixture, bad[i]);
-        add(fixture, "\n{\"value\":\"good\"}\n");
+        add(fixture, "\n");
+        assert_next(fixture, NULL, "good");
         assert_int_equal(next(fixture), STATUS_INVALID);
         assert_non_null(fixture->why);
-        assert_int_equal(fixture->input.number, 2 * i + 1);
-        assert_next(fixture, NULL, "good");
+        assert_int_equal(fixture->input.number, (2 * i) + 2);
     }
 }
 

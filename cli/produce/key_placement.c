@@ -1,5 +1,5 @@
-/* See key_warning.h. */
-#include "cli/produce/key_warning.h"
+/* See key_placement.h. */
+#include "cli/produce/key_placement.h"
 
 #include "cli/client/offsets.h"
 #include "common/acl/acl.h"
@@ -46,7 +46,7 @@ static struct recent_keys *read_sample(struct produce *produce)
 
         keys = recent_keys_read(&runner, produce->routes.topic, produce->routes.partition_count);
         if (recent_keys_are_unknown(keys)) {
-            cli_note("warning: the topic's recent keys could not be read, so the new ones are not compared with them");
+            cli_note("warning: the topic's recent keys could not be read, so new ones are placed as Java does");
         }
     }
     if (reader->session != NULL) {
@@ -56,36 +56,45 @@ static struct recent_keys *read_sample(struct produce *produce)
     return keys;
 }
 
-void key_warning_check(struct key_warning *warning, struct produce *produce, struct bytes key, int32_t partition,
-                       bool named)
+static void warn_of_unusual_key(struct key_placement *placement, const struct produce *produce, struct bytes key,
+                                int32_t partition, bool named)
 {
     char text[KEY_WARNING_SIZE];
 
-    if (key.size > 0 && !warning->asked) {
-        warning->asked = true;
-        if (!arguments_has(&produce->session->cli->arguments, "no-key-check") && may_read_topic(produce)) {
-            warning->keys = read_sample(produce);
-        }
-    }
-    if (key.size == 0 || warning->keys == NULL) {
-        return;
-    }
-    if (!warning->told_encoding && recent_keys_encoded_unlike(warning->keys, key, text)) {
-        warning->told_encoding = true;
+    if (!placement->told_encoding && recent_keys_encoded_unlike(placement->keys, key, text)) {
+        placement->told_encoding = true;
         cli_note("warning: %s", text);
         cli_hint("only equal bytes are the same key; use --key-schema-id for a schema, or --json with "
                  "\"key\": {\"base64\": ...} for binary keys");
     }
-    if (!warning->told_placement && recent_keys_placed_unlike(warning->keys, key, partition, named, text)) {
-        const char *followed = recent_keys_partitioner(warning->keys);
-
-        warning->told_placement = true;
+    if (!placement->told_placement && recent_keys_placed_unlike(placement->keys, key, partition, named, text)) {
+        placement->told_placement = true;
         cli_note("warning: %s", text);
-        if (!named && followed != NULL && followed != PARTITIONER_NAMES[produce->producer.options.partitioner]) {
-            cli_hint("to place keys like the earlier ones, add -X partitioner=%s", followed);
-        } else {
-            cli_hint("to find a key's partition: millrace consume %.*s --key KEY --all-partitions --exit --json",
-                     STRING_ARGS(produce->routes.topic));
+        cli_hint("to find a key's partition: millrace consume %.*s --key KEY --exit --json",
+                 STRING_ARGS(produce->routes.topic));
+    }
+}
+
+int32_t key_placement_choose(struct key_placement *placement, struct produce *produce, struct bytes key, int32_t named)
+{
+    int32_t partition = named;
+
+    if (key.size > 0 && !placement->asked) {
+        placement->asked = true;
+        placement->has_partitioner = property_options_get(&produce->cli->given, "partitioner") != NULL;
+        if (!arguments_has(&produce->cli->arguments, "no-key-check") && may_read_topic(produce)) {
+            placement->keys = read_sample(produce);
         }
     }
+    const bool compared = key.size > 0 && placement->keys != NULL;
+
+    if (named == PRODUCE_PARTITION_ANY) {
+        partition = compared && !placement->has_partitioner
+                        ? recent_keys_place(placement->keys, key, produce->producer.partition_count)
+                        : producer_choose(&produce->producer, key);
+    }
+    if (compared) {
+        warn_of_unusual_key(placement, produce, key, partition, named != PRODUCE_PARTITION_ANY);
+    }
+    return partition;
 }
