@@ -485,7 +485,7 @@ static const struct option produce_options[] = {
     {"whole", 'w', NULL, "send each file as one record"},
     {"key-delimiter", 'K', "TEXT", "delimiter between the key and the value of a record"},
     {"key", 'k', "TEXT", "key for records that have none"},
-    {"no-key-check", 0, NULL, "do not read the topic's recent keys to warn of unusual ones"},
+    {"no-key-check", 0, NULL, "do not read the topic's recent keys to place new ones like them"},
     {"header", 'H', "NAME=VALUE", "add a header to every record" MAY_BE_REPEATED},
     {"delay", 0, "DURATION", "in a queue, deliver the records after this time, such as 90s or 2h"},
     {"at", 0, "TIME", "in a queue, deliver the records at this time, such as 2026-12-24T18:30 (UTC)"},
@@ -519,15 +519,15 @@ static const struct example produce_examples[] = {
 
 static const struct option consume_options[] = {
     {"from", 'o', "POSITION",
-     "beginning (default), end, 123, -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop there; "
-     "may be repeated for a start and a stop",
+     "beginning (default), end, 123, -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop at the first "
+     "record of that time or later; may be repeated for a start and a stop",
      true},
-    {"until", 0, "TIME", "stop before this time: 2026-12-24T18:30 (UTC), or 1h (ago)"},
+    {"until", 0, "TIME", "only records before this time: 2026-12-24T18:30 (UTC), or 1h (ago); implies --exit"},
     {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},
-    {"key", 'k', "TEXT",
-     "only records with exactly this key; reads the partitions where producers put it by default" MAY_BE_REPEATED},
+    {"key", 'k', "TEXT", "only records with exactly this key" MAY_BE_REPEATED},
     {"key-base64", 0, "BASE64", "like --key, for a binary key" MAY_BE_REPEATED},
-    {"all-partitions", 0, NULL, "with --key: read every partition"},
+    {"all-partitions", 0, NULL, "with --key: read every partition (default)"},
+    {"default-partitions", 0, NULL, "with --key: read only where Java and librdkafka put it now; may miss records"},
     {"contains", 0, "TEXT", "only records whose value contains this text" MAY_BE_REPEATED},
     {"header", 'H', "TEXT", "only records with a header whose NAME=VALUE contains this text" MAY_BE_REPEATED},
     {"where", 0, "FILTER",
@@ -544,7 +544,7 @@ static const struct option consume_options[] = {
     {"queue", 0, NULL, "consume from the queue: the share group with the topic's name, or that of --group"},
     {"ack", 0, "TYPE", "with --queue: accept (default), release or reject the printed records"},
     {"count", 'c', "N", "stop after N records"},
-    {"exit", 'e', NULL, "stop at the end instead of waiting for more"},
+    {"exit", 'e', NULL, "stop at the present end, once the transactions before it have ended"},
     {"format", 'f', "TEXT",
      "%s value, %S value size, %k key, %K key size, %t topic, %p partition, %o offset, %T timestamp in ms, %h headers, "
      "%x aborted or open"},
@@ -783,7 +783,7 @@ const struct command command_table[] = {
      node_drain_options, node_drain_examples, node_drain_command},
     {"node undrain", "ID", 1, 1, "Allow replicas on a drained storage node again", NULL, NULL, NULL,
      node_undrain_command},
-    {"node restart-check", "ID", 1, 1, "Show whether a storage node may stop now",
+    {"node restart-check", "ID", 1, 1, "Show whether a storage node and its machine may stop now",
      "It may not if a partition would lose its leader or fall below min.insync.replicas, if no controller\n"
      "is active, or if the node has refused a certificate file that it needs to start again.\n"
      "The exit code is 0 if it may stop, 3 if it may not, and 1 if the check failed.",

@@ -12,7 +12,13 @@
 struct positions {
     struct position start;
     struct position stop;
+    bool has_start; /* otherwise `start` is the beginning */
     bool has_stop;
+    /* Records are printed only if since_ms <= timestamp < until_ms. Timestamps may be in any order, so a partition is
+     * read to its end for that. Zeroed: no limit. */
+    int64_t since_ms;
+    int64_t until_ms;
+    bool has_until;
 };
 
 struct consume_group;
@@ -25,17 +31,13 @@ struct consume_partition {
     bool placed;         /* the next two are known: its leader has told where to begin */
     int64_t offset;      /* next to read */
     int64_t offset_stop; /* INT64_MAX: none */
-    int64_t offset_due;  /* where the read ends unless a transaction is open; 0: not asked */
-    int64_t newest_ms;   /* the largest timestamp that was read */
-    bool cut;            /* records follow offset_stop */
     bool done;           /* nothing more is wanted of it */
     bool followed;       /* its place came from the log, not from the user: the log may have left it behind since */
     bool lost;           /* the leader does not have `offset`; consume_find_lost comes next */
-    bool skipped;        /* it is not read, because default partitioners put the wanted key elsewhere */
     bool needs_aborted;  /* only a read_committed fetch can tell whether its next record was aborted */
     bool caught_up;      /* the last fetch reached its end */
     bool held_told;
-    uint64_t held_ns;    /* since when an open transaction has kept it at `offset`; 0: none does */
+    uint64_t held_ns;    /* since when its leader has withheld the records at `offset`; 0: it does not */
     const struct fetch_call *fetch; /* that it is asked for in; NULL: none */
     uint64_t retry_ns;   /* not asked before */
     int16_t code;        /* last error, 0 if none */
@@ -50,7 +52,7 @@ struct consume {
     bool whole_topic;    /* partitions that are added to the topic are read too */
     bool all_placed;     /* all partitions are */
     bool told_unled;     /* that some wait for a leader */
-    bool told_disorder;  /* that timestamps are out of order */
+    bool told_overruled; /* that a group's committed offsets take precedence over --from */
     struct consumer consumer;
     struct consume_partition *partitions;
     size_t partition_count;
@@ -59,14 +61,13 @@ struct consume {
     struct consume_group *group; /* that gives us the partitions; NULL: none */
     struct fetch_call *answered; /* fetches whose responses wait for consume_take_responses */
     struct record_view view;
-    bool narrowed;   /* partitions are `skipped` for the text of --key */
     bool interrupted;
     bool by_hand;    /* by Ctrl-C, which the exit code tells */
     struct format format;
     struct csv_form csv_form;
     bool json;
     bool csv;
-    bool until_end;  /* -e */
+    bool until_end;  /* the command ends: at the partitions' present ends, unless `positions` has a stop */
     int64_t left;    /* records still wanted, INT64_MAX: all */
     int64_t printed;
     struct buffer out;
@@ -104,14 +105,6 @@ bool consume_place_all(struct consume *consume);
  * start and end offsets, indexed by partition. Fetches the records, and waits. */
 void consume_find_last_records(struct consume *consume, const int32_t *indexes, size_t count,
                                const struct partition_offsets *rows, int64_t wanted);
-/* Sets the next offset of a partition whose stop is known, and whether it is done. */
-void consume_start_at(struct consume_partition *partition, int64_t offset);
-/* For --exit, when all partitions are done: asks the leaders for the end offsets, and resumes the partitions that have
- * not reached them. A new leader's fetch responses may carry a high watermark that is too low, whereas ListOffsets
- * fails until it has caught up. Waits for that, and sets `failed` after the command's timeout. */
-void consume_confirm_ends(struct consume *consume);
-/* After a read to the end or to a stop time: prints a warning if open transactions have kept it from getting there. */
-void consume_report_open_transactions(const struct consume *consume);
 /* Finds where partitions go on whose start has moved over their place. Asks leaders, and waits. */
 void consume_find_lost(struct consume *consume);
 /* Prints and counts a record, unless --count is reached or the search rejects it. May run the loop. */

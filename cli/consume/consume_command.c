@@ -70,22 +70,25 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
             positions->has_stop = true;
         } else {
             positions->start = position;
+            positions->has_start = true;
         }
     }
     return true;
 }
 
-/* --until TIME is --from e@TIME. */
-static bool take_until(const struct cli *cli, struct positions *positions)
+/* A group has only one position in a partition, so it cannot leave out a record and come back to it. For a group,
+ * --from and --until are therefore positions. */
+static bool take_time_range(const struct cli *cli, struct positions *positions)
 {
     const char *text = arguments_value(&cli->arguments, "until");
-    char stop[128];
+    const bool member = arguments_has(&cli->arguments, "group");
+    struct position until = {.kind = POSITION_TIME, .stop = true};
 
+    positions->since_ms = positions->start.kind == POSITION_TIME && !member ? positions->start.value : 0;
     if (text == NULL) {
         return true;
     }
-    if (snprintf(stop, sizeof(stop), "e@%s", text) >= (int)sizeof(stop) ||
-        position_parse(stop, wall_ms(), &positions->stop) != STATUS_OK) {
+    if (!moment_parse(text, wall_ms(), &until.value)) {
         cli_error("--until: \"%s\" is not a time", text);
         cli_hint("use 2026-12-24T18:30 (UTC), 1h (ago), or milliseconds since 1970");
         return false;
@@ -93,16 +96,22 @@ static bool take_until(const struct cli *cli, struct positions *positions)
     if (time_lacks_zone(text)) {
         cli_note(ZONE_NOTE, text);
     }
-    if (position_resembles_seconds(&positions->stop)) {
+    if (position_resembles_seconds(&until)) {
         cli_note(SECONDS_NOTE, text);
     }
     if (positions->has_stop) {
-        cli_note("warning: --from e@TIME and --until both give a stop; only --until is used");
+        cli_error("--until cannot be used with --from e@TIME");
+        return false;
     }
-    if (positions->start.kind == POSITION_TIME && positions->start.value >= positions->stop.value) {
-        cli_note("warning: --until is not later than --from, so the range is empty");
+    if (positions->start.kind == POSITION_TIME && positions->start.value > until.value) {
+        cli_error("--until is earlier than --from");
+        cli_hint("a duration counts back from now, as in --from 2h --until 1h");
+        return false;
     }
-    positions->has_stop = true;
+    positions->stop = until;
+    positions->has_stop = member;
+    positions->until_ms = until.value;
+    positions->has_until = !member;
     return true;
 }
 
@@ -174,37 +183,28 @@ static bool take_partitions(struct consume *consume)
     return true;
 }
 
-/* For an exact key: skips the partitions where no default partitioner puts it, unless the user names another. */
-static void narrow_to_key(struct consume *consume)
+/* For --default-partitions: leaves out the partitions where no default partitioner puts the key. */
+static bool narrow_to_key(struct consume *consume)
 {
     const struct arguments *arguments = &consume->cli->arguments;
     int32_t likely[KEY_PARTITIONS_MAX];
+
+    if (!arguments_has(arguments, "default-partitions")) {
+        return true;
+    }
     const size_t count = key_partitions(consume->view.exact_key, consume->routes.partition_count, likely);
-    char names[64];
 
-    if (property_options_get(&consume->cli->given, "partitioner") != NULL) {
-        return;
+    if (count == 0 || !consume->whole_topic || arguments_has(arguments, "all-partitions")) {
+        cli_error("--default-partitions needs one --key, and cannot be used with --partition or --all-partitions");
+        return false;
     }
-    if (count == 0 || count == consume->partition_count || arguments_has(arguments, "all-partitions") ||
-        arguments_has(arguments, "partition") || (arguments_has(arguments, "key") &&
-                                                  arguments_has(arguments, "key-schema"))) {
-        return;
+    for (size_t i = 0; i < count; i++) {
+        consume->partitions[i].index = likely[i];
     }
-    for (size_t i = 0; i < consume->partition_count; i++) {
-        struct consume_partition *partition = &consume->partitions[i];
-
-        partition->skipped = partition->index != likely[0] && partition->index != likely[count - 1];
-        partition->placed = partition->skipped;
-        partition->done = partition->skipped;
-    }
-    consume->narrowed = arguments_has(arguments, "key");
-    if (count == 1) {
-        snprintf(names, sizeof(names), "partition %d", likely[0]);
-    } else {
-        snprintf(names, sizeof(names), "partitions %d and %d", likely[0], likely[1]);
-    }
-    cli_note("reading only %s of %zu, where the default partitioners put this key; --all-partitions reads all", names,
-             consume->partition_count);
+    consume->partition_count = count;
+    consume->whole_topic = false;
+    consume_index_partitions(consume);
+    return true;
 }
 
 static bool all_caught_up(const struct consume *consume)
@@ -217,34 +217,6 @@ static bool all_caught_up(const struct consume *consume)
     return all;
 }
 
-/* Whether the partitions that are read have ended without a key that shows whether keys are encoded. */
-static bool found_no_key(const struct consume *consume)
-{
-    return consume->view.schemas != NULL && !consume->view.keyed && all_caught_up(consume);
-}
-
-static void read_skipped_partitions(struct consume *consume)
-{
-    consume->narrowed = false;
-    consume->all_placed = false;
-    for (size_t i = 0; i < consume->partition_count; i++) {
-        if (consume->partitions[i].skipped) {
-            consume->partitions[i] = (struct consume_partition){.index = consume->partitions[i].index};
-        }
-    }
-}
-
-/* A producer hashes the bytes of an encoded key, so the text of --key does not tell its partition. */
-static void widen_for_encoded_keys(struct consume *consume)
-{
-    if (!consume->narrowed || consume_stopped(consume) || !(consume->view.encoded_keys || found_no_key(consume))) {
-        return;
-    }
-    cli_note("the keys %s encoded, so all partitions are read", consume->view.encoded_keys ? "are" : "may be");
-    read_skipped_partitions(consume);
-}
-
-/* Keys map to other partitions after a topic has grown, so none is skipped any more. */
 static void take_added_partitions(struct consume *consume)
 {
     const size_t count = (size_t)consume->routes.partition_count;
@@ -259,7 +231,7 @@ static void take_added_partitions(struct consume *consume)
     }
     consume->partition_count = count;
     consume_index_partitions(consume);
-    read_skipped_partitions(consume);
+    consume->all_placed = false;
 }
 
 static void refresh_routes(struct consume *consume)
@@ -345,20 +317,13 @@ void consume_step(struct consume *consume)
 
 static void consume_run(struct consume *consume)
 {
-    bool confirmed = false; /* only once, or a steady producer would keep the command running */
-
     consume->progress_ns = env_now_ns(consume->session->env);
     while (!consume_done(consume)) {
         consume_step(consume);
-        widen_for_encoded_keys(consume);
         complain_stuck(consume);
         /* A search that waits for new records usually ends by Ctrl-C, without the final report. */
         if (consume->view.search != NULL && !consume->until_end && !consume_done(consume) && all_caught_up(consume)) {
             record_view_report_search(&consume->view);
-        }
-        if (consume->until_end && !confirmed && consume_done(consume) && !consume_stopped(consume)) {
-            confirmed = true;
-            consume_confirm_ends(consume);
         }
         if (consume->group != NULL && !consume_stopped(consume) && !consume_group_tend(consume) &&
             !become_member(consume)) {
@@ -366,9 +331,6 @@ static void consume_run(struct consume *consume)
         }
     }
     consume_flush(consume);
-    if (!consume_stopped(consume)) {
-        consume_report_open_transactions(consume);
-    }
 }
 
 static void consume_interrupted(void *context)
@@ -420,8 +382,6 @@ static bool consume_as_member(struct consume *consume)
 
 static void report_records(struct consume *consume)
 {
-    const bool ends = consume->until_end || arguments_has(&consume->cli->arguments, "until");
-
     record_view_report(&consume->view, consume->json || consume->csv || consume->format.marks ||
                                            format_has_verb(&consume->format, 'x'));
     for (size_t i = 0; i < consume->csv_form.columns.count && consume->printed > 0; i++) {
@@ -430,7 +390,10 @@ static void report_records(struct consume *consume)
                      STRING_ARGS(consume->csv_form.columns.names[i]));
         }
     }
-    if (!ends || arguments_has(&consume->cli->arguments, "quiet") || consume->failed || consume->closed) {
+    if (!consume_stopped(consume) && record_view_search_failed(&consume->view)) {
+        consume->failed = true;
+    }
+    if (!consume->until_end || arguments_has(&consume->cli->arguments, "quiet") || consume->failed || consume->closed) {
         return;
     }
     if (consume->view.search != NULL) {
@@ -438,10 +401,6 @@ static void report_records(struct consume *consume)
                  consume->view.examined == 1 ? "" : "s");
     } else {
         cli_note("%" PRId64 " record%s", consume->printed, consume->printed == 1 ? "" : "s");
-    }
-    if (consume->printed == 0 && consume->narrowed) {
-        cli_note("warning: the key was not found, but the other partitions were not read");
-        cli_hint("add --all-partitions, and --decode if the keys are integers or have a schema");
     }
 }
 
@@ -481,10 +440,9 @@ static int consume_prepared(struct consume *consume)
         if (!consume_as_member(consume)) {
             return EXIT_USAGE;
         }
-    } else if (!take_partitions(consume)) {
+    } else if (!take_partitions(consume) || !narrow_to_key(consume)) {
         return EXIT_USAGE;
     } else {
-        narrow_to_key(consume);
         consume_run(consume);
     }
     consume_flush(consume);
@@ -517,16 +475,16 @@ int consume_command(struct cli *cli)
     int code = EXIT_USAGE;
 
     consume->cli = cli;
-    consume->until_end = arguments_has(&cli->arguments, "exit");
     buffer_init(&consume->out);
     consumer_init(&consume->consumer);
     routes_init(&consume->routes, string_of(cli->arguments.values[0]));
     if (client_properties_read(cli, &consume->properties) && take_positions(cli, &positions) &&
-        take_until(cli, &positions) && take_format(cli, consume) &&
+        take_time_range(cli, &positions) && take_format(cli, consume) &&
         cli_option_integer(cli, "count", 1, INT64_MAX - 1, INT64_MAX, &consume->left)) {
         consume->properties.read_committed =
             consume->properties.read_committed && !arguments_has(&cli->arguments, "uncommitted");
         consume->positions = &positions;
+        consume->until_end = arguments_has(&cli->arguments, "exit") || positions.has_stop || positions.has_until;
         consume->session = cli_session(cli);
         code = consume->session != NULL ? consume_prepared(consume) : EXIT_FAILED;
     }

@@ -284,6 +284,7 @@ bool consume_group_join(struct consume *consume, const char *name)
 bool consume_group_resume(struct consume *consume)
 {
     struct group_positions positions;
+    bool overruled = false;
 
     if (!group_positions_fetch(consume->session, consume->group->name, &positions)) {
         return false;
@@ -297,11 +298,19 @@ bool consume_group_resume(struct consume *consume)
         struct consume_partition *partition = consume_find_partition(consume, row->partition);
 
         if (partition != NULL && row->facts.committed >= 0 && string_equal(row->topic, consume->routes.topic)) {
-            consume_start_at(partition, row->facts.committed);
+            overruled = overruled || partition->offset != row->facts.committed;
+            partition->offset = row->facts.committed;
             consume->group->committed[partition - consume->partitions] = row->facts.committed;
         }
     }
     group_positions_free(&positions);
+    if (overruled && consume->positions->has_start && !consume->told_overruled) {
+        consume->told_overruled = true;
+        cli_note("group %.*s continues at its committed offsets; --from applies only where it has none",
+                 STRING_ARGS(consume->group->name));
+        cli_hint("leave out --group, or move the group first: millrace group seek %.*s %.*s --to POSITION",
+                 STRING_ARGS(consume->group->name), STRING_ARGS(consume->routes.topic));
+    }
     return true;
 }
 

@@ -16,8 +16,9 @@
 #define OUT_SIZE 65536
 /* A reader that waits this long for a transaction says so. */
 #define HELD_TOLD_NS (3 * NS_PER_SECOND)
-/* Concurrent producers cause less disorder than this in any topic. */
-#define DISORDER_TOLD_MS 1000
+/* A read that is to end waits so long for a transaction, unless --timeout is given: twice the clients' default of
+ * transaction.timeout.ms, after which the coordinator aborts that of a dead producer. */
+#define HELD_MAX_NS (120 * NS_PER_SECOND)
 
 struct fetch_call {
     struct rpc_call call;
@@ -97,31 +98,10 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
     return consume->left == 0 || consume->closed ? CONSUMER_ENOUGH : CONSUMER_MORE;
 }
 
-static void warn_of_disorder(const struct fetch_call *fetch, const struct record *record)
+static bool is_in_time_range(const struct positions *positions, int64_t timestamp)
 {
-    struct consume *consume = fetch->consume;
-
-    if (!consume->told_disorder) {
-        consume->told_disorder = true;
-        cli_note("warning: the output may be incomplete: timestamps are out of order, as at %.*s-%d@%" PRId64
-                 ", and each partition is read only up to its first record that reaches the stop time",
-                 STRING_ARGS(consume->routes.topic), fetch->current->index, record->offset);
-        cli_hint("to miss no record, use --exit instead of a stop time");
-    }
-}
-
-/* Takes the records after the stop offset that the last response happens to hold. */
-static enum consumer_verdict find_missed(void *context, const struct batch_header *batch, const struct record *record)
-{
-    const struct fetch_call *fetch = context;
-    const struct positions *positions = fetch->consume->positions;
-    const int64_t start_ms = positions->start.kind == POSITION_TIME ? positions->start.value : 0;
-
-    (void)batch;
-    if (record->timestamp >= start_ms && record->timestamp < positions->stop.value) {
-        warn_of_disorder(fetch, record);
-    }
-    return fetch->consume->told_disorder ? CONSUMER_ENOUGH : CONSUMER_MORE;
+    return (positions->since_ms == 0 || timestamp >= positions->since_ms) &&
+           (!positions->has_until || timestamp < positions->until_ms);
 }
 
 static enum consumer_verdict print_record(void *context, const struct batch_header *batch, const struct record *record)
@@ -143,10 +123,8 @@ static enum consumer_verdict print_record(void *context, const struct batch_head
         fetch->current->needs_aborted = true;
         return CONSUMER_ENOUGH;
     }
-    if (record->timestamp > fetch->current->newest_ms) {
-        fetch->current->newest_ms = record->timestamp;
-    } else if (fetch->current->cut && record->timestamp < fetch->current->newest_ms - DISORDER_TOLD_MS) {
-        warn_of_disorder(fetch, record);
+    if (!is_in_time_range(consume->positions, record->timestamp)) {
+        return CONSUMER_MORE;
     }
     const enum consumer_verdict verdict = consume_print(consume, &placed);
 
@@ -223,16 +201,31 @@ static void complain_damage(struct fetch_call *fetch, const struct consume_parti
     consume->failed = true;
 }
 
-/* Without this note, a reader that waits behind an open transaction looks like one that has read everything. */
+static void complain_held(struct consume *consume, const struct consume_partition *partition, bool by_transaction)
+{
+    cli_error("the output is incomplete: %s offsets %" PRId64 " to %" PRId64 " of %.*s-%d",
+              by_transaction ? "an open transaction withholds" : "the leader no longer has", partition->offset,
+              partition->offset_stop - 1, STRING_ARGS(consume->routes.topic), partition->index);
+    cli_hint("%s", by_transaction ? "find it with millrace txn ls; wait longer with --timeout, or add --uncommitted"
+                                  : "check the cluster: millrace status");
+    consume->failed = true;
+}
+
+/* Without a note, a reader that waits behind an open transaction looks like one that has read everything. */
 static void notice_held(struct consume *consume, struct consume_partition *partition, bool moved,
                         int64_t high_watermark)
 {
     const uint64_t now_ns = env_now_ns(consume->session->env);
+    const bool has_timeout = arguments_global(&consume->cli->arguments, "timeout") != NULL;
+    const uint64_t patience_ns = has_timeout ? consume->cli->timeout_ms * NS_PER_MS : HELD_MAX_NS;
+    const bool by_transaction = partition->offset < high_watermark;
 
     if (moved || partition->held_ns == 0) {
         partition->held_ns = now_ns;
         partition->held_told = false;
-    } else if (!partition->held_told && now_ns - partition->held_ns >= HELD_TOLD_NS) {
+    } else if (consume->until_end && now_ns - partition->held_ns >= patience_ns) {
+        complain_held(consume, partition, by_transaction);
+    } else if (by_transaction && !partition->held_told && now_ns - partition->held_ns >= HELD_TOLD_NS) {
         partition->held_told = true;
         cli_note("waiting for an open transaction, which withholds offsets %" PRId64 " to %" PRId64 " of %.*s-%d",
                  partition->offset, high_watermark - 1, STRING_ARGS(consume->routes.topic), partition->index);
@@ -260,13 +253,6 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     const enum status status =
         consumer_read(&consume->consumer, records, &limits, &partition->offset, print_record, fetch);
 
-    if (status == STATUS_OK && partition->cut && partition->offset >= partition->offset_stop) {
-        int64_t offset = partition->offset_stop;
-
-        limits.offset_stop = INT64_MAX;
-        /* Damage outside the range does not fail the read. */
-        (void)!consumer_read(&consume->consumer, records, &limits, &offset, find_missed, fetch);
-    }
     memory_free(limits.aborted);
     if (status != STATUS_OK) {
         complain_damage(fetch, partition, status);
@@ -274,9 +260,9 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     }
     const int64_t end = committed ? answer->last_stable_offset : answer->high_watermark;
 
-    partition->done = partition->offset >= partition->offset_stop || (consume->until_end && partition->offset >= end);
+    partition->done = partition->offset >= partition->offset_stop;
     partition->caught_up = partition->offset >= end;
-    if (committed && !partition->done && partition->caught_up && end < answer->high_watermark) {
+    if (!partition->done && partition->caught_up && (consume->until_end || end < answer->high_watermark)) {
         notice_held(consume, partition, partition->offset != before, answer->high_watermark);
     } else {
         partition->held_ns = 0;
@@ -376,6 +362,7 @@ static void send_fetch(struct consume *consume, int32_t leader_id, struct server
         (uint32_t)consume->properties.request_timeout_ms + (uint32_t)consume->properties.fetch_max_wait_ms;
     struct arena arena;
     size_t count = 0;
+    bool waits = true; /* a partition that has records to give, or is about to end, must not wait for the others */
 
     arena_init(&arena, SIZE_MAX / 2);
     struct kafka_position *positions = arena_need(&arena, consume->partition_count, sizeof(*positions));
@@ -388,6 +375,7 @@ static void send_fetch(struct consume *consume, int32_t leader_id, struct server
                 routes->topic, routes->topic_id, partition->index, partition->offset, .has_epochs = true,
                 .leader_epoch = routes->leader_epochs[partition->index], .last_epoch = -1};
             partition->fetch = fetch;
+            waits = waits && (!consume->until_end || partition->held_ns != 0);
             fetch->committed = fetch->committed || consume->properties.read_committed || partition->needs_aborted;
         }
     }
@@ -395,7 +383,7 @@ static void send_fetch(struct consume *consume, int32_t leader_id, struct server
         .bytes = consume->properties.partition_max_bytes,
         .total_bytes = consume->properties.fetch_max_bytes,
         .min_bytes = consume->properties.fetch_min_bytes,
-        .wait_ms = consume->until_end ? 0 : consume->properties.fetch_max_wait_ms,
+        .wait_ms = waits ? consume->properties.fetch_max_wait_ms : 0,
         .read_committed = fetch->committed};
 
     fetch->consume = consume;

@@ -102,8 +102,9 @@ static void tail_await(struct consume *consume, struct tail_search *search)
     search->done = search->done || error != ERROR_NONE;
     /* The read that follows reports a denial, and records that retention has just deleted. */
     if (error != ERROR_NONE && error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_OFFSET_OUT_OF_RANGE) {
-        cli_note("warning: cannot count the last records of %.*s-%d (%s), so more or fewer may be printed",
-                 STRING_ARGS(consume->routes.topic), search->partition->index, kafka_error_name(error));
+        cli_error("cannot count the last records of %.*s-%d: %s", STRING_ARGS(consume->routes.topic),
+                  search->partition->index, kafka_error_name(error));
+        consume->failed = true;
     }
 }
 

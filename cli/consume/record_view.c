@@ -32,7 +32,8 @@ static bool add_keys(struct record_view *view, const struct arguments *arguments
     size_t count = 0;
     size_t at = 0;
 
-    if (base64 && arguments_has(arguments, "key")) {
+    view->has_text_key = arguments_has(arguments, "key");
+    if (base64 && view->has_text_key) {
         cli_error("--key and --key-base64 cannot be used together");
         return false;
     }
@@ -159,10 +160,6 @@ static bool is_found(struct record_view *view, const struct placed_record *place
     if (codec == NULL) {
         return verdict == SEARCH_MATCH;
     }
-    if (view->exact_key.data != NULL && !view->encoded_keys && codec_is_needed(placed->record, RECORD_KEY)) {
-        view->encoded_keys = true;
-    }
-    view->keyed = view->keyed || placed->record->key.data != NULL;
     for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {
         if (verdict == SEARCH_UNDECODED && search_examines(view->search, part) && !decode_part(view, placed, part)) {
             view->lacks_schema = view->lacks_schema || view->decoded[part].missing;
@@ -234,6 +231,16 @@ void record_view_report_search(struct record_view *view)
     if (view->schemas == NULL) {
         cli_hint("add --decode");
     }
+}
+
+bool record_view_search_failed(const struct record_view *view)
+{
+    const bool failed = view->unsearched > 0 && (view->schemas != NULL || view->has_text_key);
+
+    if (failed) {
+        cli_error("%" PRId64 " of the records could not be searched", view->unsearched);
+    }
+    return failed;
 }
 
 void record_view_report(struct record_view *view, bool marked)

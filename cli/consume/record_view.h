@@ -16,10 +16,9 @@ struct record_view {
     struct cli_schemas *schemas; /* NULL: nothing is decoded */
     struct bytes exact_key;      /* null: none, or several */
     int64_t examined;
-    bool keyed;        /* a search with decoding has met a record with a key */
-    bool encoded_keys; /* a key was met that `exact_key` is compared with in its decoded form */
     bool lacks_schema; /* the last record could not be searched, because its schema was not found */
     /* Private. */
+    bool has_text_key; /* --key, which an encoded key equals only once it is decoded */
     bool decodes_keys;
     bool hinted;
     bool told_more_reasons;
@@ -49,6 +48,8 @@ bool record_view_admit(struct record_view *view, struct placed_record *placed);
 void record_view_refresh(struct record_view *view);
 /* Warns of what the search may have missed so far, once for each cause. */
 void record_view_report_search(struct record_view *view);
+/* True, after an error line, if records that had to be decoded for the search were not. */
+bool record_view_search_failed(const struct record_view *view);
 /* The warnings at the end of the command. `marked`: the output shows the outcomes of transactions. */
 void record_view_report(struct record_view *view, bool marked);
 

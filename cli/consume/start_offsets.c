@@ -3,8 +3,6 @@
 #include "cli/consume/consume.h"
 #include "common/base/memory.h"
 
-#include <inttypes.h>
-
 static int64_t offset_at(const struct position *position, const struct partition_offsets *row)
 {
     switch (position->kind) {
@@ -22,25 +20,20 @@ static int64_t offset_at(const struct position *position, const struct partition
     return row->end;
 }
 
-void consume_start_at(struct consume_partition *partition, int64_t offset)
-{
-    partition->offset = offset;
-    /* An empty range is fetched too: the record that ends it may hide older ones. */
-    partition->done = offset > partition->offset_stop || (offset == partition->offset_stop && !partition->cut);
-}
-
-enum bound { BOUND_START, BOUND_DUE, BOUND_STOP, BOUND_END };
+enum bound { BOUND_START, BOUND_STOP };
 
 /* Stores where `position` lies in each of the partitions as its `bound`. Sets `failed` after an error line. */
 static void find_bound(struct consume *consume, const int32_t *indexes, size_t count, const struct position *position,
                        enum bound bound)
 {
     const enum position_kind kind = position->kind;
+    /* A stop lies behind the records that open transactions withhold, so that the read waits for them. */
+    const bool committed = consume->properties.read_committed && bound == BOUND_START;
     const struct offsets_options options = {.start = kind == POSITION_BEGINNING || kind == POSITION_TAIL,
                                             .end = kind != POSITION_BEGINNING && kind != POSITION_OFFSET,
                                             .by_time = kind == POSITION_TIME,
                                             .time_ms = position->value,
-                                            .read_committed = consume->properties.read_committed && bound != BOUND_DUE};
+                                            .read_committed = committed};
 
     if (count == 0 || consume->failed) {
         return;
@@ -57,14 +50,8 @@ static void find_bound(struct consume *consume, const int32_t *indexes, size_t c
             partition->offset_stop = INT64_MAX;
             partition->followed = kind != POSITION_OFFSET;
             partition->placed = true;
-        } else if (bound == BOUND_DUE) {
-            partition->offset_due = offset;
-        } else if (bound == BOUND_STOP) {
-            partition->offset_stop = offset;
-            partition->cut = offset < rows[indexes[i]].end;
-            consume_start_at(partition, partition->offset);
         } else {
-            partition->done = partition->offset >= offset;
+            partition->offset_stop = offset;
         }
     }
     if (rows != NULL && kind == POSITION_TAIL) {
@@ -90,6 +77,7 @@ static void find_positions(struct consume *consume, bool waits)
     const struct positions *positions = consume->positions;
     int32_t *indexes = memory_alloc_zero(consume->partition_count + 1, sizeof(*indexes));
     const struct position beginning = {.kind = POSITION_BEGINNING};
+    const struct position end = {.kind = POSITION_END};
     size_t leaderless = 0;
     size_t count = 0;
     size_t added = 0; /* the last ones of `indexes` */
@@ -109,54 +97,13 @@ static void find_positions(struct consume *consume, bool waits)
     /* Starting at the end of an added partition would skip what was written before it was noticed. */
     find_bound(consume, indexes + count - added, added,
                positions->start.kind == POSITION_TIME ? &positions->start : &beginning, BOUND_START);
-    /* The due offsets come first, so that records which arrive in between are not taken for withheld ones. */
-    if (positions->has_stop && consume->properties.read_committed) {
-        find_bound(consume, indexes, count, &positions->stop, BOUND_DUE);
-    }
-    if (positions->has_stop) {
-        find_bound(consume, indexes, count, &positions->stop, BOUND_STOP);
+    /* A new leader's fetch responses may carry a high watermark that is too low, whereas ListOffsets fails until the
+     * leader has caught up. */
+    if (consume->until_end) {
+        find_bound(consume, indexes, count, positions->has_stop ? &positions->stop : &end, BOUND_STOP);
     }
     consume->all_placed = leaderless == 0;
     memory_free(indexes);
-}
-
-void consume_confirm_ends(struct consume *consume)
-{
-    const struct position end = {.kind = POSITION_END};
-    int32_t *indexes = memory_alloc_zero(consume->partition_count + 1, sizeof(*indexes));
-    size_t count = 0;
-
-    for (size_t i = 0; i < consume->partition_count; i++) {
-        if (consume->partitions[i].offset < consume->partitions[i].offset_stop) {
-            indexes[count++] = consume->partitions[i].index;
-        }
-    }
-    /* The high watermarks come first: a later last stable offset is lower only if a transaction is open. */
-    if (consume->properties.read_committed && !consume->positions->has_stop) {
-        find_bound(consume, indexes, count, &end, BOUND_DUE);
-    }
-    find_bound(consume, indexes, count, &end, BOUND_END);
-    consume->progress_ns = env_now_ns(consume->session->env);
-    memory_free(indexes);
-}
-
-void consume_report_open_transactions(const struct consume *consume)
-{
-    bool any = false;
-
-    for (size_t i = 0; i < consume->partition_count; i++) {
-        const struct consume_partition *partition = &consume->partitions[i];
-
-        if (partition->offset < partition->offset_due) {
-            any = true;
-            cli_note("warning: the output is incomplete: an open transaction withholds offsets %" PRId64 " to %" PRId64
-                     " of %.*s-%d", partition->offset, partition->offset_due - 1, STRING_ARGS(consume->routes.topic),
-                     partition->index);
-        }
-    }
-    if (any) {
-        cli_hint("read again when it has ended (millrace txn ls), or add --uncommitted");
-    }
 }
 
 void consume_place(struct consume *consume)

@@ -330,22 +330,17 @@ class Records:
                    {'key': 'foobar', 'value': 3, 'partition': 0}, {'key': 'foobar1', 'value': 4, 'partition': 6},
                    partitions=12)
         values, errors = self.read('keyed', '--key', 'foobar')
-        expect('values', [1, 2], sorted(values))
-        expect_in('note', 'only partitions 5 and 6 of 12', errors)
-        expect_in('summary', '2 found among 3 records', errors)
-        expect_in('warning', 'other partitions were not read', self.read('keyed', '--key', 'nobody')[1])
+        expect('values', [1, 2, 3], sorted(values))
+        expect_in('summary', '3 found among 4 records', errors)
+        expect('the shortcut', [1, 2], sorted(self.read('keyed', '--key', 'foobar', '--default-partitions')[0]))
+        self.call('consume', 'keyed', '--default-partitions', code=2)
         expect('values', [1, 2, 3], sorted(self.read('keyed', '--key-base64', 'Zm9vYmFy', '--all-partitions')[0]))
-        expect('with another partitioner', [1, 2, 3],
-               sorted(self.read('keyed', '--key', 'foobar', '-X', 'partitioner=fnv1a_random')[0]))
         self.call('produce', 'keyed', '--json', '--key-subject', 'names', text=lines(
             [{'key': 'other', 'value': 5, 'partition': 6}, {'key': 'foobar', 'value': 6, 'partition': 11}]))
-        values, errors = self.read('keyed', '--key', 'foobar', '--decode')
         expect('two keys', [1, 2, 3, 5, 6], sorted(self.read('keyed', '-k', 'foobar', '-k', 'other', '--decode')[0]))
-        expect('values with encoded keys', [1, 2, 3, 6], sorted(values))
-        expect_in('note', 'all partitions are read', errors)
-        self.topic('sparse', partitions=12)
-        self.call('produce', 'sparse', '--key-subject', 'names', '-k', '"foobar"', '-p', '11', text='7')
-        expect('values if the likely partitions are empty', [7], self.read('sparse', '--key', 'foobar', '--decode')[0])
+        expect('values with encoded keys', [1, 2, 3, 6], sorted(self.read('keyed', '--key', 'foobar', '--decode')[0]))
+        expect_in('hint', 'add --decode', self.read('keyed', '--key', 'foobar', code=1)[1])
+        expect('bytes among encoded keys', [1, 2, 3], sorted(self.read('keyed', '--key-base64', 'Zm9vYmFy')[0]))
 
     def filters_and_end_time(self):
         values = ['{"city": "Z\\u00fcrich", "total": 1}', binary(order('Bern', 9)), binary(order('Zürich', 20)),
@@ -353,43 +348,48 @@ class Records:
         self.topic('found', *({'value': value, 'timestamp': 1700000000000 + i, 'headers': {'n': str(i)}}
                               for i, value in enumerate(values)))
 
-        def offsets(*words):
-            return self.read('found', '-f', '%o\\n', *words)
+        def offsets(*words, code=0):
+            return self.read('found', '-f', '%o\\n', *words, code=code)
+
+        def decoded(*words):
+            return offsets('--until', '1700000000003', *words)
 
         expect('contains', [0, 2], offsets('--contains', 'Zürich')[0])
         found, errors = offsets('--contains', 'total')
         expect('matches without decoding', [0], found)
         expect_in('warning', '3 of the records seem to have a schema', errors)
-        expect_in('warning', 'has the field town.name\n', offsets('--where', 'total > 5 and town.name = Bern')[1])
-        expect('warns of a field', False, 'has the field' in offsets('--where', 'total > 99 and city = Bern')[1])
-        expect('two filters', [1], offsets('--where', 'total < 5 or total = 9', '--where', 'not total = 1')[0])
+        expect_in('warning', 'has the field town.name\n', decoded('--where', 'total > 5 and town.name = Bern')[1])
+        expect('warns of a field', False, 'has the field' in decoded('--where', 'total > 99 and city = Bern')[1])
+        expect('two filters', [1], decoded('--where', 'total < 5 or total = 9', '--where', 'not total = 1')[0])
         expect('two texts', [0], offsets('--contains', 'total', '--contains', 'Zürich')[0])
         expect('two headers', [1], offsets('--header', '=1', '--header', 'n=')[0])
-        expect_in('warning', 'total cannot be compared with "1,5"', offsets('--where', 'total > 1,5')[1])
-        expect_in('warning', 'the range is empty', offsets('--from', '1h', '--until', '2h')[1])
-        expect_in('warning', 'only --until is used', offsets('--from', 'e@1h', '--until', '2h')[1])
+        expect_in('warning', 'total cannot be compared with "1,5"', decoded('--where', 'total > 1,5')[1])
+        expect_in('error', 'earlier than --from', offsets('--from', '1h', '--until', '2h', code=2)[1])
+        offsets('--from', 'e@1h', '--until', '2h', code=2)
         errors = offsets('--from', 's@1700000000', '--until', '1700000009')[1]
         errors += self.call('group', 'seek', 'early', 'found', '--to', 's@1700000000', '--yes').stderr
         expect('warnings of seconds', 3, errors.count('not seconds'))
         expect('until now', [0, 1, 2, 3], offsets('--until', 'now')[0])
         expect('header', [1], offsets('--header', 'n=1')[0])
-        found, errors = offsets('--where', 'city = "Zürich" and total > 5')
+        found, errors = offsets('--where', 'city = "Zürich" and total > 5', code=1)
         expect('filter', [2], found)
         expect_in('warning', 'the search may be incomplete: 1 of', errors)
-        expect('count', [1], offsets('--where', 'total > 5', '-c', '1')[0])
+        expect('count', [1], decoded('--where', 'total > 5', '-c', '1')[0])
         expect('until', '1\n', self.call('consume', 'found', '-f', '%o\\n', '--from', 's@1700000000001',
                                          '--until', '1700000000002').stdout)
         self.call('consume', 'found', '--where', 'city =', code=2)
         self.call('consume', 'found', '--until', 'soon', code=2)
 
-    def an_end_time_warns_of_disorder(self):
-        cases = (((1, 2, 9, 8), False), ((1, 9, 2), True), ((9, 1), True), ((4, 1, 9), True), ((4, 1), False))
-        self.topic('skew', *({'partition': i, 'value': second, 'timestamp': 1700000000000 + 1000 * second}
-                             for i, (seconds, _) in enumerate(cases) for second in seconds), partitions=len(cases))
-        for i, (seconds, warns) in enumerate(cases):
-            found, errors = self.read('skew', '-p', str(i), '--until', '1700000005000')
-            expect(f'records of {seconds}', list(seconds[:(*seconds, 9).index(9)]), found)
-            expect(f'a warning for {seconds}', warns, 'out of order' in errors)
+    def a_time_range_judges_each_record(self):
+        def seconds(*words):
+            return self.read('skew', *words)[0]
+
+        self.topic('skew', *({'value': second, 'timestamp': 1700000000000 + 1000 * second}
+                             for second in (1, 4, 9, 2, 3, 5, 8, 4)))
+        expect('before a time', [1, 4, 2, 3, 4], seconds('--until', '1700000005000'))
+        expect('from a time', [4, 9, 5, 8, 4], seconds('--from', 's@1700000004000'))
+        expect('a range', [4, 3, 4], seconds('--from', 's@1700000003000', '--until', '1700000005000'))
+        expect('the shortcut', [1, 4], seconds('--from', 'e@1700000005000'))
 
     def a_group_keeps_its_place(self):
         def read(*words):
@@ -403,6 +403,8 @@ class Records:
         expect('the first records', [0, 1, 2], read('--count', '3'))
         expect('a stop before the commit', [], read('--until', '1700000000001'))
         expect('the rest', [3], read('--from', 'end', '--until', 'now'))
+        expect_in('note', 'continues at its committed offsets',
+                  self.read('placed', '--group', 'placed', '--from', 's@1700000000001')[1])
 
     def a_waiting_search_warns(self):
         process, output = self.follow('found.out', 'consume', 'found', '--where', 'town = Bern')
@@ -414,7 +416,7 @@ class Records:
         expect('warnings', 1, output.read_text().count('has the field town'))
 
     def transact(self, name, value, commit, topic='deals'):
-        """Writes one record. `commit` None leaves the transaction open."""
+        """Writes one record. `commit` None leaves the transaction open, and returns its producer."""
         with self.cluster.login() as node:
             def succeed(api, version, error_of=lambda response: response['error_code'], **fields):
                 def attempt():
@@ -430,12 +432,29 @@ class Records:
             succeed('Produce', 12, lambda response: response['responses'][0]['partition_responses'][0]['error_code'],
                     acks=-1, timeout_ms=60000,
                     topic_data=[{'name': topic, 'partition_data': [{'index': 0, 'records': records}]}])
-            if commit is not None:
-                succeed('EndTxn', 5, committed=commit, **producer)
+            if commit is None:
+                return producer
+            succeed('EndTxn', 5, committed=commit, **producer)
+            return None
+
+    def an_export_waits_for_an_open_transaction(self):
+        self.topic('busy', {'value': 'first'})
+        producer = self.transact('checkout', b'inside', None, 'busy')
+        self.call('produce', 'busy', text='behind')
+        process, output = self.follow('busy.out', 'consume', 'busy', '--exit', '--quiet')
+        try:
+            wait_until('the note', HANG_SECONDS, lambda: 'waiting for an open transaction' in output.read_text())
+            self.transact('later', b'later', None, 'busy')
+            with self.cluster.login() as node:
+                node.ask('EndTxn', 5, transactional_id='checkout', committed=True, **producer)
+            expect('exit code', 0, process.wait(HANG_SECONDS))
+        finally:
+            process.kill()
+        expect('last lines', ['inside', 'behind'], output.read_text().splitlines()[-2:])
 
     def uncommitted_records(self):
-        def printed(*words):
-            return self.call('consume', 'deals', '--exit', *words)
+        def printed(*words, code=0):
+            return self.call('consume', 'deals', '--exit', *words, code=code)
 
         self.topic('deals', {'value': 'plain'})
         self.transact('lost', b'lost', False)
@@ -451,8 +470,7 @@ class Records:
         unmarked = printed('-X', 'isolation.level=read_uncommitted')
         expect('output of the property', 'plain\nlost\nkept\npending\n', unmarked.stdout)
         expect_in('warning', '1 aborted, 1 open', unmarked.stderr)
-        for words in ('an open transaction withholds', 'add --uncommitted'):
-            expect_in('warning', words, printed().stderr)
+        expect_in('error', 'an open transaction withholds', printed('--timeout', '5', code=1).stderr)
         process, output = self.follow('deals.out', 'consume', 'deals')
         try:
             wait_until('the note', HANG_SECONDS, lambda: 'waiting for an open transaction' in output.read_text())
@@ -484,7 +502,8 @@ class Records:
         with path.open('rb') as file:
             subprocess.run(self.words('produce', 'bytes'), stdin=file, capture_output=True, timeout=HANG_SECONDS,
                            check=True)
-        expect_in('warning', '--whole', self.call('produce', 'bytes', text='a\0b\0\r').stderr)
+        expect_in('hint', '--whole', self.call('produce', 'bytes', text='a\0b\0\r', code=1).stderr)
+        self.call('produce', 'bytes', '-D', r'\n', text='a\0b\0\r')
         path.write_bytes(b'\xff\xfea\0\n\0')
         expect_in('error', 'UTF-16; save it as UTF-8', self.call('produce', 'bytes', 'input', code=1).stderr)
         self.call('produce', 'bytes', '--whole', 'input')
@@ -503,7 +522,25 @@ class Records:
             self.call('produce', f'export{number}', 'input')
             expect(f'the sizes of the records of {data}', sizes,
                    self.call('consume', f'export{number}', '--exit', '--format', '%S ').stdout.strip())
-        expect_in('warning', 'is not UTF-8 text', self.call('produce', 'export0', '-K', ':', text='k\0:\0a\0').stderr)
+        expect_in('error', 'is not UTF-8 text',
+                  self.call('produce', 'export0', '-K', ':', text='k\0:\0a\0', code=1).stderr)
+
+    def input_of_another_shape_sends_nothing(self):
+        def errors(*words, text):
+            return self.call('produce', 'shapes', *words, text=text, code=1).stderr
+
+        document = json.dumps({'value': 'lamp', 'headers': [{'key': 'origin', 'value': 'shop'}]}, indent=2)
+        self.topic('shapes')
+        for words, text in (((), document), (('--json',), document), (('-K', '|'), 'k|{"a": 1,\n"b": 2}'),
+                            ((), '\ufeff[\r\n{"a": 1}\r\n]')):
+            expect_in('error', '--whole', errors(*words, text=text))
+        expect_in('error', 'leave --json out', errors('--json', text='{"id": 1}\n{"id": 2, "value": 3}'))
+        expect_in('error', 'names partition 4, but shapes has only 1',
+                  errors('--json', text='{"partition": 4, "value": 1}'))
+        expect('records', [], self.stored('shapes'))
+        self.call('produce', 'shapes', '--json', '--whole', text=document)
+        self.call('produce', 'shapes', text='[main] begins {\n{\n')
+        expect('values', ['lamp', '[main] begins {', '{'], [value for _, value, _ in self.stored('shapes')])
 
     def emptying(self):
         self.topic('full', *({'value': i, 'partition': i} for i in range(3)), partitions=3)
@@ -530,8 +567,9 @@ def run(suite):
                          records.a_group_starts_at_the_beginning_of_added_partitions,
                          records.exact_key, records.filters_and_end_time, records.a_waiting_search_warns,
                          records.uncommitted_records, records.table, records.a_repeated_setting, records.emptying,
-                         records.an_end_time_warns_of_disorder, records.a_group_keeps_its_place,
-                         records.binary_files_keep_their_bytes, records.text_with_control_characters_is_lines):
+                         records.a_time_range_judges_each_record, records.a_group_keeps_its_place,
+                         records.binary_files_keep_their_bytes, records.text_with_control_characters_is_lines,
+                         records.an_export_waits_for_an_open_transaction, records.input_of_another_shape_sends_nothing):
                 suite.test(test.__name__, test)
             for test in daily_commands.TESTS:
                 suite.test(test.__name__, functools.partial(test, records))

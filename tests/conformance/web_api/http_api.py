@@ -162,9 +162,11 @@ def reads_name_an_open_transaction(world):
     def appended(response):
         return response['responses'][0]['partition_responses'][0]['error_code'] == 0
 
-    def warnings(*words):
-        return subprocess.run([MILLRACE, '-b', world.bootstrap, 'consume', 'withheld', *words], capture_output=True,
-                              text=True, timeout=HANG_SECONDS, check=True).stderr
+    def warnings(*words, code=0):
+        done = subprocess.run([MILLRACE, '-b', world.bootstrap, 'consume', 'withheld', *words], capture_output=True,
+                              text=True, timeout=HANG_SECONDS, check=False)
+        expect(f'exit code: {done.stderr}', code, done.returncode)
+        return done.stderr
 
     world.api.must('POST', '/topics', {'name': 'withheld', 'partitions': 1})
     world.run('produce', 'withheld', input='first\n')
@@ -179,7 +181,8 @@ def reads_name_an_open_transaction(world):
         topic_data=[{'name': 'withheld', 'partition_data': [{'index': 0, 'records': data}]}]))
     world.run('produce', 'withheld', input='last\n')
     for words in (['--exit'], ['--from', 'e@2999-01-01'], ['--exit', '--group', 'exporter']):
-        expect_in(f'consume {words}', 'transaction withholds offsets 1 to 2 of withheld-0', warnings(*words))
+        expect_in(f'consume {words}', 'transaction withholds offsets 1 to 2 of withheld-0',
+                  warnings(*words, '--timeout', '5', code=1))
     world.run('queue', 'create', 'withheld', '--if-not-exists')
     expect_in('a queue', 'transaction withholds offsets 1 to 2 of withheld-0', warnings('--queue', '--exit'))
     withheld = [{'partition': 0, 'withheld_records': 2}]
