@@ -1,6 +1,7 @@
 /* The log's record of how far it is compacted and purged, kept true across restarts, truncation and recopying. */
 #include "storage-node/log/log_state.h"
 
+#include "common/base/integers.h"
 #include "common/env/disk.h"
 #include "storage-node/log/compacted_end.h"
 #include "storage-node/log/directory/join_file.h"
@@ -41,10 +42,11 @@ enum status log_discard_compacted(struct partition_log *log, int64_t offset)
 {
     struct compaction_state state = log->compacted.state;
 
-    if (state.compacted_end <= offset) {
+    if (partition_log_compacted_end(log) <= offset) {
         return STATUS_OK;
     }
     state.compacted_end = COMPACTED_END_DISCARDED;
+    state.begun_end = log->compacted.state.begun_end = 0;
     const enum status status = log_store_compaction(log, &state);
 
     return status == STATUS_NO_SPACE ? STATUS_OK : status; /* the restart may be what frees the disk */
@@ -58,7 +60,7 @@ void log_note_compacted(struct partition_log *log, const struct compaction_state
 
 int64_t partition_log_compacted_end(const struct partition_log *log)
 {
-    return log->compacted.state.compacted_end;
+    return int64_max(log->compacted.state.compacted_end, log->compacted.state.begun_end);
 }
 
 void log_note_empty_batches(struct partition_log *log, int64_t end)
@@ -102,7 +104,7 @@ int64_t partition_log_purged_end(const struct partition_log *log)
     struct epoch_start end;
 
     if (state->purged_end > 0 && epoch_cache_latest(&log->epochs) > state->purged_epoch &&
-        epoch_cache_end(&log->epochs, (int32_t)state->purged_epoch, log->log_end, &end) &&
+        epoch_cache_end(&log->epochs, state->purged_epoch, log->log_end, &end) &&
         end.offset < state->purged_end) {
         return end.offset;
     }
@@ -111,7 +113,7 @@ int64_t partition_log_purged_end(const struct partition_log *log)
 
 int32_t partition_log_recopy_epoch(const struct partition_log *log)
 {
-    return (int32_t)log->compacted.state.recopy_epoch;
+    return log->compacted.state.recopy_epoch;
 }
 
 enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch,

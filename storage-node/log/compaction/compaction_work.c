@@ -2,6 +2,7 @@
 #include "storage-node/log/compaction/compaction_work.h"
 
 #include "common/base/assert.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/agreed_time.h"
@@ -260,18 +261,22 @@ static enum status job_end_join(struct compaction_job *job)
     return status;
 }
 
-/* Followers rely on purged_end and recopy_epoch, so they are durable before a segment without the purged records
- * replaces the old one. */
-static enum status job_record_purge(struct compaction_job *job)
+/* Followers rely on purged_end and recopy_epoch, and a mirror's reversal on begun_end. So these are durable before a
+ * segment without the removed records replaces the old one. */
+static enum status job_record_removals(struct compaction_job *job)
 {
     struct compaction_state state = job->state;
+    const bool purges = job->compactor.purged_end > (state.recopy_epoch > 0 ? 0 : state.purged_end);
     enum status status;
 
-    if (job->compactor.purged_end <= (state.recopy_epoch > 0 ? 0 : state.purged_end)) {
+    if (!purges && job->rules.keys_end <= int64_max(state.begun_end, state.compacted_end)) {
         return STATUS_OK;
     }
-    state.purged_end = job->compactor.purged_end > state.purged_end ? job->compactor.purged_end : state.purged_end;
-    state.recopy_epoch = 0;
+    if (purges) {
+        state.purged_end = int64_max(job->compactor.purged_end, state.purged_end);
+        state.recopy_epoch = 0;
+    }
+    state.begun_end = int64_max(job->rules.keys_end, state.begun_end);
     status = compaction_file_write(&job->files, &state);
     if (status == STATUS_OK) {
         job->state = state;
@@ -285,6 +290,7 @@ static enum status job_record_purge(struct compaction_job *job)
 static void job_record_end(struct compaction_job *job)
 {
     job->state.compacted_end = job->rules.keys_end;
+    job->state.begun_end = job->state.begun_end > job->rules.keys_end ? job->state.begun_end : 0;
     job->state.purge_due_ms = job->compactor.purge_due_ms;
     job->state.held_end = job->compactor.held_end;
     if (disk_sync_directory(job->files.disk, job->files.directory) == STATUS_OK) {
@@ -307,7 +313,7 @@ static enum status target_finish(struct compaction_job *job)
         status = segment_sync(&job->files, job->target);
     }
     if (status == STATUS_OK) {
-        status = job_record_purge(job);
+        status = job_record_removals(job);
     }
     if (status == STATUS_OK) {
         status = target_announce(job);

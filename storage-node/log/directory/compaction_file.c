@@ -1,6 +1,6 @@
 /* One line: five numbers of struct compaction_state, then the CRC-32C of the text before it. The checksum matters
- * because a damaged purged_end would make followers discard their logs. A recopy_epoch other than 0 follows in a second
- * line of the same form. */
+ * because a damaged purged_end would make followers discard their logs. Two lines of the same form may follow, with
+ * recopy_epoch and begun_end. */
 #include "storage-node/log/directory/compaction_file.h"
 
 #include "common/base/crc32c.h"
@@ -11,19 +11,23 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define TEXT_SIZE_MAX 128
+#define TEXT_SIZE_MAX 192
 
 enum status compaction_file_write(const struct log_files *files, const struct compaction_state *state)
 {
     char path[DISK_PATH_MAX];
     char text[TEXT_SIZE_MAX];
-    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " ",
+    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 " %" PRId32 " %" PRId64 " %" PRId64 " ",
                                    state->compacted_end, state->purged_end, state->purged_epoch, state->purge_due_ms,
                                    state->held_end);
 
     size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
-    if (state->recopy_epoch > 0) {
-        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRId32 " ", (int32_t)state->recopy_epoch);
+    if (state->recopy_epoch > 0 || state->begun_end > 0) {
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRId32 " ", state->recopy_epoch);
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
+    }
+    if (state->begun_end > 0) {
+        size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRId64 " ", state->begun_end);
         size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
     }
     log_file_path(files, COMPACTED_FILE_NAME, path);
@@ -42,16 +46,21 @@ static bool take_checksum(struct string text, struct string *rest)
 static bool parse_full(struct string text, struct compaction_state *state)
 {
     struct string rest = text;
+    int64_t epoch;
 
     if (!text_take_number(&rest, ' ', INT64_MAX, &state->compacted_end) ||
         !text_take_number(&rest, ' ', INT64_MAX, &state->purged_end) ||
-        !text_take_number(&rest, ' ', INT32_MAX, &state->purged_epoch) ||
+        !text_take_number(&rest, ' ', INT32_MAX, &epoch) ||
         !text_take_number(&rest, ' ', INT64_MAX, &state->purge_due_ms) ||
         !text_take_number(&rest, ' ', INT64_MAX, &state->held_end) || !take_checksum(text, &rest)) {
         return false;
     }
-    if (!text_take_number(&rest, ' ', INT32_MAX, &state->recopy_epoch) || !take_checksum(text, &rest)) {
-        state->recopy_epoch = 0;
+    state->purged_epoch = (int32_t)epoch;
+    if (text_take_number(&rest, ' ', INT32_MAX, &epoch) && take_checksum(text, &rest)) {
+        state->recopy_epoch = (int32_t)epoch;
+    }
+    if (!text_take_number(&rest, ' ', INT64_MAX, &state->begun_end) || !take_checksum(text, &rest)) {
+        state->begun_end = 0;
     }
     return true;
 }

@@ -472,6 +472,54 @@ static bool crash_in_restart(uint64_t at, enum memory_crash how)
     return crashed;
 }
 
+static void on_ended_anyhow(struct compaction_slot *slot UNUSED, const struct compaction_result *result UNUSED)
+{
+}
+
+/* Compacts with a crash at the disk's call number `at`. False: the compaction was over. */
+static bool crash_in_compaction(uint64_t at)
+{
+    struct log_slice slice;
+    struct buffer text = {0};
+    void *state;
+
+    assert_int_equal(setup(&state), 0);
+    struct world *world = state;
+
+    put(world, "ab");
+    seal(world);
+    put(world, "a");
+    seal(world);
+    place.ended = on_ended_anyhow;
+    world->faults.fail_at = world->faults.calls + at;
+    world->faults.fail_on = true;
+    partition_log_compact(world->log, world->wall_ms, 3, &place);
+    world_work(world);
+    const bool crashed = world->faults.calls >= world->faults.fail_at;
+
+    world_crash(world, MEMORY_CRASH_KEEPS);
+    world_open(world, false);
+    assert_int_equal(partition_log_read_records(world->log, 0, 2, 1, &slice), STATUS_OK);
+    describe(&slice, &text);
+    if (memchr(text.data, 'a', text.size) == NULL) {
+        assert_int_equal(partition_log_compacted_end(world->log), 3);
+    }
+    buffer_deinit(&text);
+    world_teardown(&state);
+    return crashed;
+}
+
+/* A mirror's reversal that discards the second "a" must know that the first is gone. */
+static void the_compacted_end_covers_an_interrupted_compaction(void **state UNUSED)
+{
+    uint64_t at = 1;
+
+    while (crash_in_compaction(at)) {
+        at++;
+    }
+    assert_true(at > 10);
+}
+
 static void a_crash_leaves_a_compacted_log_whole_or_restarted(void **state)
 {
     static const enum memory_crash WAYS[] = {MEMORY_CRASH_TEARS, MEMORY_CRASH_LOSES, MEMORY_CRASH_KEEPS};
@@ -677,6 +725,7 @@ int main(void)
         TEST(an_expired_tombstone_outlasts_the_compaction_that_removes_its_value),
         TEST(a_batch_with_more_keys_than_the_map_takes_is_compacted_in_parts),
         TEST(offsets_that_are_written_again_after_a_truncation_are_compacted_again),
+        cmocka_unit_test(the_compacted_end_covers_an_interrupted_compaction),
         cmocka_unit_test(a_crash_leaves_a_compacted_log_whole_or_restarted),
         TEST(an_inherited_purge_ends_where_a_later_epoch_begins),
         TEST(a_purge_ends_the_recopy_epoch_once_all_have_the_copy),
