@@ -4,6 +4,7 @@
 #include "cli/client/offsets.h"
 #include "cli/consume/consume.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/client/fetch.h"
 #include "common/wire/error.h"
@@ -239,8 +240,9 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     struct consume *consume = fetch->consume;
     const bool committed = consume->properties.read_committed && answer->last_stable_offset >= 0;
     const struct bytes records = {answer->records.data, answer->records.size};
+    /* A group may have committed an offset after the stop, and must not move back. */
     struct consumer_limits limits = {.check_crcs = consume->properties.check_crcs,
-                                     .offset_stop = partition->offset_stop,
+                                     .offset_stop = int64_max(partition->offset_stop, partition->offset),
                                      .keep_aborted = !consume->properties.read_committed};
     const int64_t before = partition->offset;
 

@@ -66,7 +66,7 @@ class Site:
     def await_problem(self):
         wait_until('the problem', SECONDS, lambda: 'a transaction hangs' in self.run('status', code=None).stdout)
         expect_in('status', 'a transaction hangs in clicks-', self.run('status', code=1).stdout)
-        expect('records before the abort', '', self.run('consume', 'clicks', '--exit').stdout)
+        expect('records before the abort', '', self.run('consume', 'clicks', '--exit', '--timeout', '3', code=1).stdout)
 
     def expect_refusal_while_hidden(self):
         """A user who cannot see the id cannot know whether the transaction is being committed."""
