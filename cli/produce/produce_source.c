@@ -130,8 +130,8 @@ static void refuse_input(struct produce_source *source, const char *reason)
     buffer_clear(&source->text);
 }
 
-/* Unless an option says how to split the input, a binary file is one record. A binary pipe is refused, because it may
- * never end. Decides by the first read, and leaves UTF-16 to produce_input_next, which refuses it. */
+/* Unless an option says how to split the input, binary data is one record. A pipe with line feeds in it is refused,
+ * because it may be a stream of records. Decides by the first read, and leaves UTF-16 to produce_input_next. */
 static void recognize(struct produce_source *source)
 {
     struct produce_input *input = &source->input;
@@ -154,7 +154,9 @@ static void recognize(struct produce_source *source)
     if (input->is_text || !produce_is_binary(start)) {
         return;
     }
-    if (is_standard_input(source) && (fstat(STDIN_FILENO, &file) != 0 || !S_ISREG(file.st_mode))) {
+    const bool piped = is_standard_input(source) && (fstat(STDIN_FILENO, &file) != 0 || !S_ISREG(file.st_mode));
+
+    if (piped && memchr(start.data, '\n', start.size) != NULL) {
         refuse_input(source, "is not text");
     } else if (produce_is_ambiguous(start)) {
         refuse_input(source, "has both lines and control characters");

@@ -502,8 +502,8 @@ class Records:
         with path.open('rb') as file:
             subprocess.run(self.words('produce', 'bytes'), stdin=file, capture_output=True, timeout=HANG_SECONDS,
                            check=True)
-        expect_in('hint', '--whole', self.call('produce', 'bytes', text='a\0b\0\r', code=1).stderr)
-        self.call('produce', 'bytes', '-D', r'\n', text='a\0b\0\r')
+        expect_in('hint', '--whole', self.call('produce', 'bytes', text='a\0\nb\0', code=1).stderr)
+        self.call('produce', 'bytes', text='a\0b\0\r')
         path.write_bytes(b'\xff\xfea\0\n\0')
         expect_in('error', 'UTF-16; save it as UTF-8', self.call('produce', 'bytes', 'input', code=1).stderr)
         self.call('produce', 'bytes', '--whole', 'input')

@@ -1016,7 +1016,7 @@ def foreign_schema_ids_are_refused_and_reported(stack):
     source.run('topic create equal orders events plain later -p 1')
     for subject, name in (('equal-value', 'Same'), ('orders-value', 'Order'), ('Event', 'Event'), ('later-key', 'Key')):
         register(source, subject, name)
-    source.run('produce events', '\0\0\0\0\3\2\n')  # has the id of the subject Event
+    source.run('produce events', '\0\0\0\0\3\2')  # has the id of the subject Event
     source.fill('plain', 0, 10)
     target.link('old', source.port)
     expect('losses without schemas here', [], losses(target.result('mirror check old orders', code=None)))

@@ -14,10 +14,11 @@ from transactions import TRANSACTIONAL
 from upgrade import LoadedCluster
 
 VALIDATE = 'confluent.value.schema.validation=true'
+LINES = ('-D', r'\n')
 
 
 def framed(number):
-    """A line for `millrace produce`. The number is below 128, and is not that of a line break."""
+    """A line for `millrace produce` with LINES. The number is below 128, and is not that of a line break."""
     return f'\0\0\0\0{chr(number)}payload\n'
 
 
@@ -27,10 +28,10 @@ class Validating(LoadedCluster):
                               timeout=2 * HANG_SECONDS, cwd=self.home, env=self.environment)
 
     def send(self, topic, text, *options):
-        self.run(*options, 'produce', topic, '--timeout', str(HANG_SECONDS // 2), input=text)
+        self.run(*options, 'produce', topic, *LINES, '--timeout', str(HANG_SECONDS // 2), input=text)
 
     def expect_refusal(self, topic, text, cause, *options):
-        errors = self.attempt(*options, 'produce', topic, '--timeout', str(HANG_SECONDS), text=text).stderr
+        errors = self.attempt(*options, 'produce', topic, *LINES, '--timeout', str(HANG_SECONDS), text=text).stderr
         expect_in('the error', 'INVALID_RECORD', errors)
         expect_in('its cause', cause, errors)
 
@@ -92,7 +93,7 @@ class Steps:
         accepted(nodes, 'Produce', 12, acks=-1, timeout_ms=5000, transactional_id='open',
                  topic_data=[{'name': '_schemas', 'partition_data': [{'index': 0, 'records': records}]}])
         cluster.register('typed-value', 90)
-        done = cluster.attempt('produce', 'typed', '--timeout', '1', text=framed(90))
+        done = cluster.attempt('produce', 'typed', *LINES, '--timeout', '1', text=framed(90))
         expect(f'a retriable error: {done.stderr}', (1, False), (done.returncode, 'INVALID_RECORD' in done.stderr))
         accepted(nodes, 'EndTxn', 5, transactional_id='open', producer_id=number, producer_epoch=epoch, committed=False)
         cluster.send('typed', framed(90))
@@ -124,8 +125,8 @@ class Steps:
         cluster = self.plain
         cluster.run('queue', 'create', 'mixed', '-p', '2')
         cluster.register('mixed-value', 8)
-        cluster.run('produce', 'mixed', '-p', '0', input=framed(8) * 5 + 'poison\n' + framed(8))
-        cluster.run('produce', 'mixed', '-p', '1', input=framed(8) * 2)
+        cluster.run('produce', 'mixed', *LINES, '-p', '0', input=framed(8) * 5 + 'poison\n' + framed(8))
+        cluster.run('produce', 'mixed', *LINES, '-p', '1', input=framed(8) * 2)
         cluster.run('consume', 'mixed', '--queue', '--ack', 'reject', '-c', '9')
         await_equal('the dead letters', 9, lambda: cluster.run('consume', 'dlq.mixed', '--exit').count('\n'))
         cluster.run('topic', 'set', 'mixed', VALIDATE)
