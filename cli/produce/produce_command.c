@@ -3,6 +3,7 @@
  *     produce_source.c -> records -> producer -> sender.c -> leaders
  *
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
+#include "cli/client/configs.h"
 #include "cli/produce/batch_widening.h"
 #include "cli/produce/key_placement.h"
 #include "cli/produce/produce_commands.h"

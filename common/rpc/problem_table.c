@@ -26,7 +26,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "troubleshooting.md"},
     [PROBLEM_ADDRESS_SHARED] = {
         "address_shared", PROBLEM_UNHEALTHY, PROBLEM_OF_CLIENT, 0,
-        "A node's advertised address leads to another node, so clients cannot reach it.",
+        "The advertised address of a node leads to another node, so clients cannot reach it.",
         "give each node an address of its own in advertised.listeners",
         "troubleshooting.md"},
     [PROBLEM_WRONG_SERVER] = {
