@@ -32,10 +32,7 @@ static enum path path_of(const struct partition_log *log)
 {
     if (wal_client_waits(&log->wal.client)) {
         if (log->wal.direct_end <= log->sync.durable_end) {
-            const bool heavy = env_clock_ns(log->env) < log->wal.heavy_until_ns;
-
-            return heavy && disk_queue_estimate(log_disk_queue(log))->path.state == WRITE_PATH_WAL ? PATH_FLOOD
-                                                                                                   : PATH_LOGGED;
+            return disk_queue_estimate(log_disk_queue(log))->path.state == WRITE_PATH_WAL ? PATH_FLOOD : PATH_LOGGED;
         }
         return log->wal.direct_end < log->written_end ? PATH_ENTERING : PATH_LEAVING;
     }
@@ -75,6 +72,9 @@ static void write_paths_look(void *context)
         part->wanted = (enum path)prng_below(prng, PATH_NONE);
     }
     const struct node *node = cluster_node_running(scene->cluster, part->node);
+
+    /* Floods are rare in the simulator, so none is passed over. */
+    part->wanted = node != NULL && node_is_on(node, PATH_FLOOD) ? PATH_FLOOD : part->wanted;
     const bool found = node != NULL && node_is_on(node, part->wanted);
 
     if (found) {
