@@ -84,8 +84,9 @@ enum status log_make(struct partition_log *log)
         log_unmake_directory(log);
     }
     if (log->made.directory) {
-        /* Also what was there: a process that was killed may not have come to sync it. */
-        log_mark_dirty(log, DIRTY_IDENTITY);
+        /* Also what was there: a process that was killed may not have come to sync it. A clean stop must sync it even
+         * if no record follows, because the next start takes it for durable. */
+        log_mark_dirty(log, DIRTY_IDENTITY | DIRTY_SINCE_OPEN);
     }
     return status;
 }

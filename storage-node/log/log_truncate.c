@@ -384,8 +384,8 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
         status = status == STATUS_BUSY ? STATUS_OK : status;
     }
     if (status == STATUS_OK) {
-        status = disk_sync_directory(log->files.disk, log->files.directory);
-        log_mark_clean(log, DIRTY_NAMES);
+        /* A follower reports `offset` as durable, so a new directory must name its topic after a power failure. */
+        status = log_sync_complete(log, true);
     }
     return log_finish_cut(log, status);
 }

@@ -1,5 +1,6 @@
 /* Followers' logs that are cut where their leader's is another one: on a worker, and safe from what the checkpoints on
  * the disk say of the records that were there before. */
+#include "storage-node/log/log_state.h"
 #include "tests/unit/log/world.h"
 
 #include <stdio.h>
@@ -236,10 +237,41 @@ static void deleted_segments_are_not_taken_for_a_lost_head(void **state)
     }
 }
 
+static void assert_owner_survives_a_power_failure(struct world *world)
+{
+    world_crash(world, MEMORY_CRASH_LOSES);
+    const struct buffer *metadata = memory_disk_contents(&world->memory, world_path("partition.metadata"));
+
+    assert_non_null(metadata);
+    assert_true(metadata->size > 0);
+}
+
+/* The next start would acknowledge records without syncing the directory's owner. */
+static void a_clean_stop_syncs_a_directory_without_records(void **state)
+{
+    struct world *world = *state;
+
+    world_open(world, false);
+    assert_int_equal(log_make(world->log), STATUS_OK);
+    world_stop(world);
+    assert_owner_survives_a_power_failure(world);
+}
+
+static void a_restart_syncs_a_new_directory(void **state)
+{
+    struct world *world = *state;
+
+    world_open(world, false);
+    assert_int_equal(partition_log_restart(world->log, 6), STATUS_OK);
+    assert_owner_survives_a_power_failure(world);
+}
+
 int test_cut(void)
 {
 #define CUT(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
     const struct CMUnitTest tests[] = {
+        CUT(a_clean_stop_syncs_a_directory_without_records),
+        CUT(a_restart_syncs_a_new_directory),
         CUT(what_takes_the_place_of_checkpointed_records_is_looked_at),
         CUT(a_returned_replica_ignores_the_recovery_point_of_the_deleted_one),
         CUT(a_checkpoint_that_was_begun_since_makes_it_good),
