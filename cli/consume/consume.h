@@ -14,10 +14,9 @@ struct positions {
     struct position stop;
     bool has_start; /* otherwise `start` is the beginning */
     bool has_stop;
-    /* Records are printed only if since_ms <= timestamp < until_ms. Timestamps may be in any order, so a partition is
-     * read to its end for that. Zeroed: no limit. */
+    /* Records are printed only from since_ms on, and with has_until only before the time in `stop`. Timestamps may be
+     * in any order, so a partition is read to its end for that. Zeroed: no limit. */
     int64_t since_ms;
-    int64_t until_ms;
     bool has_until;
 };
 

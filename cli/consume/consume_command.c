@@ -110,7 +110,6 @@ static bool take_time_range(const struct cli *cli, struct positions *positions)
     }
     positions->stop = until;
     positions->has_stop = member;
-    positions->until_ms = until.value;
     positions->has_until = !member;
     return true;
 }

@@ -102,7 +102,7 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
 static bool is_in_time_range(const struct positions *positions, int64_t timestamp)
 {
     return (positions->since_ms == 0 || timestamp >= positions->since_ms) &&
-           (!positions->has_until || timestamp < positions->until_ms);
+           (!positions->has_until || timestamp < positions->stop.value);
 }
 
 static enum consumer_verdict print_record(void *context, const struct batch_header *batch, const struct record *record)
