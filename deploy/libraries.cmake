@@ -69,6 +69,7 @@ need(MICROHTTPD libmicrohttpd microhttpd.h microhttpd libmicrohttpd-dev)
 need(GNUTLS GnuTLS gnutls/gnutls.h gnutls libgnutls28-dev)
 need(CURL libcurl curl/curl.h curl libcurl4-openssl-dev) # loaded at run time: common/runtime/libcurl.c
 need(EXPAT expat expat.h expat libexpat1-dev) # likewise: common/runtime/store/xml.c
+need(CSV libcsv csv.h csv libcsv-dev)
 need(RAFT raft>=0.22 raft.h raft libraft-dev)
 prefer_archive(RAFT)
 need_with_abseil(RE2 re2 re2/re2.h re2::re2 11 libre2-dev)

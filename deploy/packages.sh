@@ -29,7 +29,7 @@ what=${1:-build}
 build="gcc make ninja-build pkg-config ca-certificates python3-venv"
 build="$build libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
 build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libgnutls28-dev libre2-dev rapidjson-dev"
-build="$build libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
+build="$build libcsv-dev libcurl4-openssl-dev libexpat1-dev libprotobuf-dev libprotoc-dev"
 # mold links the tests.
 basics="libcmocka-dev mold"
 # g++: the upgrade tests. patch: the bugs of tests/sim/planted. zstd and openssl: the data in tests/released.

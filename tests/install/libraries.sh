@@ -4,7 +4,8 @@
 #
 #   tests/install/libraries.sh
 #
-# The packages stay in build/libraries: remove it to get newer ones. Needs Debian's libraft-dev and libcmocka-dev.
+# The packages stay in build/libraries: remove it to get newer ones. Needs Debian's libraft-dev, libcsv-dev and
+# libcmocka-dev.
 set -eu
 cd "$(dirname "$0")/../.."
 work=$(pwd)/build/libraries
@@ -21,7 +22,7 @@ deploy/conda_forge.sh "$work/openssl" openssl
 deploy/conda_forge.sh "$work/others" libprotobuf libcurl re2 expat zlib lz4-c zstd snappy isa-l libuv libmicrohttpd \
     gnutls rapidjson cmake
 mkdir -p "$work/debian/include" "$work/debian/lib"
-for name in raft cmocka; do
+for name in raft cmocka csv; do
     cp -p "/usr/include/$name.h" "$work/debian/include"
     cp -a "/usr/lib/$(uname -m)-linux-gnu/lib$name".so* "$work/debian/lib"
 done

@@ -150,6 +150,7 @@ WEB_KINDS = ("ts", "tsx", "mjs", "css")
 LIBRARY_HEADERS = {
     "uv.h": ("common/runtime", "tests/unit/crash"),
     "backtrace.h": ("common/crash",),
+    "csv.h": ("cli/text",),
     "curl/curl.h": ("common/runtime",),
     "expat.h": ("common/runtime",),
     "gnutls/gnutls.h": ("common/http",),
