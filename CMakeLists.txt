@@ -179,7 +179,7 @@ foreach(folder
         storage-node/hot_keys storage-node
         cli/text cli/client cli/reassignment cli/cluster cli/consume cli/dev cli/group cli/produce cli/tools cli/topic
         cli/mirror
-        cli/schemas
+        cli/progress cli/spool cli/schemas
         cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/registry cli/setup cli
         tests/bench tests/hostile)
     add_subdirectory(${folder})

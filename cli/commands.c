@@ -7,6 +7,7 @@
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/consume/consume_commands.h"
+#include "cli/consume/consume_options.h"
 #include "cli/dev/dev_commands.h"
 #include "cli/dev/dev_options.h"
 #include "cli/diagnose/diagnose_commands.h"
@@ -479,100 +480,6 @@ static const struct example api_examples[] = {
     NO_EXAMPLE,
 };
 
-static const struct option produce_options[] = {
-    {"partition", 'p', "N", "write to this partition instead of choosing by key"},
-    {"delimiter", 'D', "TEXT", "record delimiter (default: end of line)"},
-    {"whole", 'w', NULL, "send each file as one record"},
-    {"key-delimiter", 'K', "TEXT", "delimiter between the key and the value of a record"},
-    {"key", 'k', "TEXT", "key for records that have none"},
-    {"no-key-check", 0, NULL, "do not read the topic's recent keys to place new ones like them"},
-    {"header", 'H', "NAME=VALUE", "add a header to every record" MAY_BE_REPEATED},
-    {"delay", 0, "DURATION", "in a queue, deliver the records after this time, such as 90s or 2h"},
-    {"at", 0, "TIME", "in a queue, deliver the records at this time, such as 2026-12-24T18:30 (UTC)"},
-    {"ttl", 0, "DURATION", "in a queue, do not deliver records that are older than this"},
-    {"json", 'J', NULL, "read JSON lines: key, value, headers, timestamp, partition"},
-    {"encode", 0, NULL, "encode the JSON values with the latest schema of the subject TOPIC-value"},
-    {"subject", 0, "NAME[@VERSION]", "encode the values with this subject's schema, by default the latest"},
-    {"schema-id", 0, "ID", "encode the values with the schema that has this id"},
-    {"message", 0, "NAME", "the Protobuf message of the values (default: the line's, or the schema's first)"},
-    {"key-subject", 0, "NAME[@VERSION]", "like --subject, for keys"},
-    {"key-schema-id", 0, "ID", "like --schema-id, for keys"},
-    {"key-message", 0, "NAME", "like --message, for keys"},
-    {"ignore-rules", 0, NULL, "store the data as it is, although the schema says to encrypt or transform it"},
-    {"registry", 0, "URL", "get schemas from this registry instead of the topic _schemas"},
-    {"null", 'Z', NULL, "send empty keys and values as null (a tombstone in a compacted topic)"},
-    {"compression", 'z', "CODEC", "none, gzip, snappy, lz4 or zstd"},
-    {"acks", 'a', "all|1|0", "required acknowledgments: all in-sync replicas (default), the leader, or none"},
-    NO_OPTION,
-};
-static const struct example produce_examples[] = {
-    {"produce hello <<< 'Hello, stream!'", "send one record"},
-    {"produce users -K : < users.txt", "send lines like alice:{\"age\": 30}, keyed by name"},
-    {"produce orders --encode < orders.jsonl", "send lines of JSON as Avro, Protobuf or JSON Schema records"},
-    {"produce logs yesterday.log today.log", "send each line of two files"},
-    {"produce jobs --delay 10m --ttl 1h <<< remind", "have a queue deliver a record in 10 to 60 minutes"},
-    {"produce images --whole photo.jpg scan.png", "send each file as one record"},
-    {"consume old -J -e | millrace produce new -J", "copy a topic with its keys, headers and timestamps"},
-    {"produce logs -z zstd -X linger.ms=50 -X batch.size=262144 < big.log", "send large compressed batches"},
-    NO_EXAMPLE,
-};
-
-static const struct option consume_options[] = {
-    {"from", 'o', "POSITION",
-     "beginning (default), end, 123, -123 (last records), 1h (ago), 2026-12-24T18:30 (UTC); e@TIME: stop at the first "
-     "record of that time or later; may be repeated for a start and a stop",
-     true},
-    {"until", 0, "TIME", "only records before this time: 2026-12-24T18:30 (UTC), or 1h (ago); implies --exit"},
-    {"partition", 'p', "N", "only this partition" MAY_BE_REPEATED},
-    {"key", 'k', "TEXT", "only records with exactly this key" MAY_BE_REPEATED},
-    {"key-base64", 0, "BASE64", "like --key, for a binary key" MAY_BE_REPEATED},
-    {"all-partitions", 0, NULL, "with --key: read every partition (default)"},
-    {"default-partitions", 0, NULL, "with --key: read only where Java and librdkafka put it now; may miss records"},
-    {"contains", 0, "TEXT", "only records whose value contains this text" MAY_BE_REPEATED},
-    {"header", 'H', "TEXT", "only records with a header whose NAME=VALUE contains this text" MAY_BE_REPEATED},
-    {"where", 0, "FILTER",
-     "only records whose fields match, such as 'city = Bern or total > 100'; implies --decode" MAY_BE_REPEATED},
-    {"uncommitted", 0, NULL, "include the records of aborted and open transactions, and mark them"},
-    {"decode", 0, NULL, "print Avro, Protobuf and JSON Schema records as JSON, with the schemas in topic _schemas"},
-    {"registry", 0, "URL", "decode with the schemas of this registry"},
-    {"schema", 0, "FILE", "decode the values with this schema; may be repeated for Avro schemas that it refers to",
-     true},
-    {"message", 0, "NAME", "with --schema: the Protobuf message of the values"},
-    {"key-schema", 0, "FILE", "like --schema, for keys" MAY_BE_REPEATED},
-    {"key-message", 0, "NAME", "like --message, for keys"},
-    {"group", 'G', "NAME", "consume as a member of this group, from its committed offsets"},
-    {"queue", 0, NULL, "consume from the queue: the share group with the topic's name, or that of --group"},
-    {"ack", 0, "TYPE", "with --queue: accept (default), release or reject the printed records"},
-    {"count", 'c', "N", "stop after N records"},
-    {"exit", 'e', NULL, "stop at the present end, once the transactions before it have ended"},
-    {"format", 'f', "TEXT",
-     "%s value, %S value size, %k key, %K key size, %t topic, %p partition, %o offset, %T timestamp in ms, %h headers, "
-     "%x aborted or open"},
-    {"json", 'J', NULL, "print one JSON object per record, in kcat's envelope format"},
-    {"csv", 0, NULL, "print a table for spreadsheets"},
-    {"excel", 0, NULL, "print CSV that Excel opens as UTF-8, with the fields of --where as columns; implies --decode"},
-    {"columns", 0, "FIELD,...", "print CSV with these fields as further columns"},
-    {"decimal-comma", 0, NULL, "print CSV with semicolons between cells, and numbers like 1,5"},
-    {"delimiter", 'D', "TEXT", "printed after each record (default \\n)"},
-    {"key-delimiter", 'K', "TEXT", "print the key and this delimiter before the value"},
-    {"null", 'Z', NULL, "print null keys and values as NULL"},
-    {"quiet", 'q', NULL, "do not print the record count at the end"},
-    NO_OPTION,
-};
-static const struct example consume_examples[] = {
-    {"consume hello", "read from the beginning, then wait for new records"},
-    {"consume hello -o -10 -e", "read the last ten records of each partition"},
-    {"consume hello -o 1h -e -f '%T %p@%o %k = %s\\n'",
-     "read the last hour, with timestamps, partitions, offsets and keys"},
-    {"consume hello -p 0 -o 100 -c 1 -J", "print one record as JSON"},
-    {"consume orders --decode -e", "print Avro or Protobuf records as JSON"},
-    {"consume orders --key customer-1 --from 2h --until 1h", "find the records of one key in one hour"},
-    {"consume orders --where 'total > 100' --csv -e > large.csv", "export the records that match a filter"},
-    {"consume orders --group billing", "share the partitions with the other members of group billing"},
-    {"consume jobs --queue -c 1", "take one record from a queue, and accept it once it is printed"},
-    NO_EXAMPLE,
-};
-
 static const struct option server_options[] = {
     {"config", 0, "FILE", "a properties file with Kafka's keys, for either role or both"},
     {"set", 0, "KEY=VALUE", "a setting" MAY_BE_REPEATED},
@@ -741,8 +648,9 @@ const struct command command_table[] = {
      "has ten lines and no zero byte is refused, because it may be a log. For that, for other binary data, and for\n"
      "any in a pipe, use --whole or -D. Text with the byte-order mark of UTF-16 is refused. -D splits the bytes\n"
      "as they are, and drops nothing.\n"
-     "Keys are placed as by Kafka's Java client. For librdkafka's placement, add -X partitioner=consistent_random,\n"
-     "and for Sarama's, fnv1a_random. A warning tells if a key is placed or encoded unlike the topic's recent keys.\n"
+     "With --csv, each row below the header becomes a JSON record, and nothing is sent if a row is bad.\n"
+     "Keys are placed like the topic's recent keys, or else as by Kafka's Java client. To choose, add\n"
+     "-X partitioner=murmur2_random (Java), consistent_random (librdkafka) or fnv1a_random (Sarama).\n"
      "Unless batch.size is set, a quick link gets up to 16 large records in a batch, within the topic's limit.\n"
      "The producer is idempotent by default, so a retry never stores a record twice. Set producer properties with\n"
      "-X and their Kafka names. The exit code is 1 if any record was not delivered, and 130 if interrupted.",

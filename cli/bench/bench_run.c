@@ -48,8 +48,9 @@ static uint64_t clock_of(const struct session *session)
 
 /* --- the consumer --- */
 
-static void on_record(void *context, const struct record *record)
+static void on_record(void *context, const struct placed_record *placed)
 {
+    const struct record *record = placed->record;
     struct bench_reader *reader = context;
 
     /* An existing topic may have other producers. */
@@ -74,24 +75,16 @@ static bool reader_open(struct bench_reader *reader, struct bench *bench, int64_
     reader->consume = consume;
     reader->positions.start.kind = POSITION_END;
     reader->run = run;
-    *consume = (struct consume){.cli = &reader->cli,
-                                .session = cli_session(&reader->cli),
+    *consume = (struct consume){.session = cli_session(&reader->cli),
                                 .properties = bench->properties,
                                 .positions = &reader->positions,
-                                .left = INT64_MAX,
                                 .sink = on_record,
                                 .sink_context = reader};
-    consumer_init(&consume->consumer);
-    routes_init(&consume->routes, string_of(bench->topic));
+    consume_init(consume, &reader->cli, string_of(bench->topic));
     if (consume->session == NULL || !routes_learn(consume->session, &consume->routes, bench->patience_ms)) {
         return false;
     }
-    consume->partition_count = (size_t)consume->routes.partition_count;
-    consume->partitions = memory_alloc_zero(consume->partition_count, sizeof(*consume->partitions));
-    for (size_t i = 0; i < consume->partition_count; i++) {
-        consume->partitions[i].index = (int32_t)i;
-    }
-    consume_index_partitions(consume);
+    consume_take_whole_topic(consume);
     return consume_place_all(consume);
 }
 

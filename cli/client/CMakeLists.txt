@@ -8,5 +8,5 @@ millrace_library(cli_client
         node_watch.c
         tier_status.c
         config_options.c
-    LINK cli_text kafka_client rpc runtime config tls wire batch env json sasl base)
+    LINK cli_progress cli_text kafka_client rpc runtime config tls wire batch env json sasl base)
 target_link_libraries(cli_client PUBLIC metadata tier)

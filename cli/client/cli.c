@@ -5,6 +5,7 @@
 #include "cli/client/profiles.h"
 #include "cli/client/properties.h"
 #include "cli/client/session.h"
+#include "cli/progress/progress_line.h"
 #include "cli/text/text.h"
 #include "cli/text/times.h"
 
@@ -92,6 +93,7 @@ bool cli_print(struct bytes bytes)
 {
     const bool failed_before = ferror(stdout) != 0;
 
+    progress_line_erase(STDOUT_FILENO);
     if (fwrite(bytes.data, 1, bytes.size, stdout) == bytes.size && fflush(stdout) == 0) {
         return true;
     }
@@ -283,6 +285,7 @@ int cli_main(const struct command *table, int argc, char *const *argv)
         warn_of_overridden_options(&cli);
         code = take_globals(&cli) ? cli.arguments.command->run(&cli) : EXIT_USAGE;
     }
+    progress_line_erase(STDERR_FILENO);
     if (code == EXIT_FAILED && cli.session != NULL && failed_to_connect(cli.session)) {
         profile_note_if_overridden(&cli);
     }

@@ -2,6 +2,7 @@
  * they stand: with the program as it was called now, and with the servers that the command line named. */
 #include "cli/client/cli.h"
 #include "cli/client/session.h"
+#include "cli/progress/progress_line.h"
 #include "cli/text/advice.h"
 #include "cli/text/text.h"
 #include "common/base/assert.h"
@@ -9,6 +10,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define PROGRAM "millrace "
 #define HINT "  what to do: "
@@ -41,6 +43,7 @@ static void print_shown(const char *before, struct string text, const char *behi
 {
     struct buffer line;
 
+    progress_line_erase(STDERR_FILENO);
     buffer_init(&line);
     buffer_append(&line, before, strlen(before));
     text_append_shown(&line, text);

@@ -5,7 +5,9 @@
 
 #include "cli/client/properties.h"
 #include "cli/client/routes.h"
+#include "cli/consume/field_table.h"
 #include "cli/consume/record_view.h"
+#include "cli/progress/progress_text.h"
 #include "cli/text/position.h"
 #include "common/batch/consumer.h"
 
@@ -30,6 +32,8 @@ struct consume_partition {
     bool placed;         /* the next two are known: its leader has told where to begin */
     int64_t offset;      /* next to read */
     int64_t offset_stop; /* INT64_MAX: none */
+    int64_t offset_first; /* where reading has begun */
+    bool paused;         /* by the sink, which clears it: nothing more is fetched for now */
     bool done;           /* nothing more is wanted of it */
     bool followed;       /* its place came from the log, not from the user: the log may have left it behind since */
     bool lost;           /* the leader does not have `offset`; consume_find_lost comes next */
@@ -64,6 +68,7 @@ struct consume {
     bool by_hand;    /* by Ctrl-C, which the exit code tells */
     struct format format;
     struct csv_form csv_form;
+    struct field_table *table; /* takes the records if their fields decide the columns; else NULL */
     bool json;
     bool csv;
     bool until_end;  /* the command ends: at the partitions' present ends, unless `positions` has a stop */
@@ -76,13 +81,23 @@ struct consume {
     bool closed;     /* nobody reads our output */
     uint64_t asked_ns;
     uint64_t progress_ns; /* when a fetch last succeeded, later by the time spent printing since; may lie ahead */
-    /* Takes each record instead of standard output; may be NULL. */
-    void (*sink)(void *context, const struct record *record);
+    /* Takes each record instead of standard output; may be NULL. It may pause the record's partition. */
+    void (*sink)(void *context, const struct placed_record *placed);
     void *sink_context;
 };
 
+/* Sets up a zeroed `consume` to read all records, for consume_free. The topic's name is borrowed. */
+void consume_init(struct consume *consume, struct cli *cli, struct string topic);
 /* Starts the fetches that are due, and runs the loop until something happens, for 100 ms at most. */
 void consume_step(struct consume *consume);
+/* Fails a read that is to end, if no leader has responded since `progress_ns` for the command's timeout. */
+void consume_check_stuck(struct consume *consume);
+/* Sets sample->done and sample->total to offsets of a read that is to end. */
+void consume_measure(const struct consume *consume, struct progress_sample *sample);
+/* Reads --from and --until. False after an error line. */
+bool consume_take_positions(const struct cli *cli, bool member, struct positions *positions);
+/* Reads every partition of `routes`. */
+void consume_take_whole_topic(struct consume *consume);
 /* Destroys the session, if any, and frees `consume` with all that it holds. */
 void consume_free(struct consume *consume);
 

@@ -4,9 +4,12 @@
 #include "cli/consume/consume_commands.h"
 #include "cli/consume/consume_group.h"
 #include "cli/consume/consume_queue.h"
+#include "cli/progress/progress_line.h"
+#include "cli/schemas/schema_files.h"
 #include "cli/text/advice.h"
 #include "cli/text/text.h"
 #include "cli/text/zone.h"
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/batch/key_partitions.h"
 #include "common/runtime/runtime.h"
@@ -78,10 +81,9 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
 
 /* A group has only one position in a partition, so it cannot leave out a record and come back to it. For a group,
  * --from and --until are therefore positions. */
-static bool take_time_range(const struct cli *cli, struct positions *positions)
+static bool take_time_range(const struct cli *cli, bool member, struct positions *positions)
 {
     const char *text = arguments_value(&cli->arguments, "until");
-    const bool member = arguments_has(&cli->arguments, "group");
     struct position until = {.kind = POSITION_TIME, .stop = true};
 
     positions->since_ms = positions->start.kind == POSITION_TIME && !member ? positions->start.value : 0;
@@ -114,6 +116,11 @@ static bool take_time_range(const struct cli *cli, struct positions *positions)
     return true;
 }
 
+bool consume_take_positions(const struct cli *cli, bool member, struct positions *positions)
+{
+    return take_positions(cli, positions) && take_time_range(cli, member, positions);
+}
+
 /* -f, or what -K and -D ask for. */
 static bool take_format(const struct cli *cli, struct consume *consume)
 {
@@ -126,11 +133,12 @@ static bool take_format(const struct cli *cli, struct consume *consume)
     consume->json = arguments_has(&cli->arguments, "json") || cli->json;
     consume->csv_form.excel = arguments_has(&cli->arguments, "excel");
     consume->csv_form.decimal_comma = arguments_has(&cli->arguments, "decimal-comma");
+    consume->csv_form.only_fields = arguments_has(&cli->arguments, "fields");
     consume->csv = arguments_has(&cli->arguments, "csv") || arguments_has(&cli->arguments, "columns") ||
-                   consume->csv_form.excel || consume->csv_form.decimal_comma;
+                   consume->csv_form.excel || consume->csv_form.decimal_comma || consume->csv_form.only_fields;
     if (consume->csv && (consume->json || text != NULL || delimiter != NULL || key_delimiter != NULL)) {
         cli_error("--csv cannot be used with --json, --format or a delimiter");
-        cli_hint("--excel, --columns and --decimal-comma imply --csv");
+        cli_hint("--fields, --excel, --columns and --decimal-comma imply --csv");
         return false;
     }
     if (text == NULL) {
@@ -149,6 +157,17 @@ static bool take_format(const struct cli *cli, struct consume *consume)
     return true;
 }
 
+void consume_take_whole_topic(struct consume *consume)
+{
+    consume->partition_count = (size_t)consume->routes.partition_count;
+    consume->partitions = memory_alloc_zero(consume->partition_count + 1, sizeof(*consume->partitions));
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        consume->partitions[i].index = (int32_t)i;
+    }
+    consume->asked_ns = env_now_ns(consume->session->env);
+    consume_index_partitions(consume);
+}
+
 /* The partitions that -p names, or all. */
 static bool take_partitions(struct consume *consume)
 {
@@ -156,7 +175,9 @@ static bool take_partitions(struct consume *consume)
     const int32_t count = consume->routes.partition_count;
     size_t at = 0;
 
-    consume->partitions = memory_alloc_zero((size_t)count + 1, sizeof(*consume->partitions));
+    consume_take_whole_topic(consume);
+    consume->whole_topic = !arguments_has(&cli->arguments, "partition");
+    consume->partition_count = consume->whole_topic ? consume->partition_count : 0;
     for (const char *text; (text = arguments_next(&cli->arguments, "partition", &at)) != NULL;) {
         int64_t index;
         bool twice = false;
@@ -173,11 +194,6 @@ static bool take_partitions(struct consume *consume)
             consume->partitions[consume->partition_count++].index = (int32_t)index;
         }
     }
-    consume->whole_topic = consume->partition_count == 0;
-    for (int32_t i = 0; consume->whole_topic && i < count; i++) {
-        consume->partitions[consume->partition_count++].index = i;
-    }
-    consume->asked_ns = env_now_ns(consume->session->env);
     consume_index_partitions(consume);
     return true;
 }
@@ -254,8 +270,7 @@ static void refresh_routes(struct consume *consume)
     }
 }
 
-/* When the end is awaited, a partition that cannot be read must not keep us for ever. */
-static void complain_stuck(struct consume *consume)
+void consume_check_stuck(struct consume *consume)
 {
     const uint64_t patience_ns = consume->cli->timeout_ms * NS_PER_MS;
 
@@ -314,12 +329,33 @@ void consume_step(struct consume *consume)
     consume_take_responses(consume);
 }
 
+void consume_measure(const struct consume *consume, struct progress_sample *sample)
+{
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        const struct consume_partition *partition = &consume->partitions[i];
+
+        if (partition->placed && partition->offset_stop != INT64_MAX &&
+            partition->offset_stop > partition->offset_first) {
+            sample->done += int64_min(partition->offset, partition->offset_stop) - partition->offset_first;
+            sample->total += partition->offset_stop - partition->offset_first;
+        }
+    }
+}
+
 static void consume_run(struct consume *consume)
 {
+    const bool shows_progress = consume->until_end && !arguments_has(&consume->cli->arguments, "quiet");
+
     consume->progress_ns = env_now_ns(consume->session->env);
     while (!consume_done(consume)) {
         consume_step(consume);
-        complain_stuck(consume);
+        consume_check_stuck(consume);
+        if (shows_progress && progress_line_is_due()) {
+            struct progress_sample sample = {"read", "records", consume->view.examined};
+
+            consume_measure(consume, &sample);
+            progress_line_show(sample);
+        }
         /* A search that waits for new records usually ends by Ctrl-C, without the final report. */
         if (consume->view.search != NULL && !consume->until_end && !consume_done(consume) && all_caught_up(consume)) {
             record_view_report_search(&consume->view);
@@ -392,6 +428,11 @@ static void report_records(struct consume *consume)
     if (!consume_stopped(consume) && record_view_search_failed(&consume->view)) {
         consume->failed = true;
     }
+    if (consume->csv_form.columns.count + (consume->table != NULL) > 0 && consume->view.undecoded_values > 0) {
+        cli_error("the table lacks the fields of %" PRId64 " of its records, which could not be decoded",
+                  consume->view.undecoded_values);
+        consume->failed = true;
+    }
     if (!consume->until_end || arguments_has(&consume->cli->arguments, "quiet") || consume->failed || consume->closed) {
         return;
     }
@@ -409,11 +450,45 @@ static bool take_columns(struct consume *consume)
     struct schema_problem problem;
 
     if (columns_init(&form->columns, string_of(arguments_value(&consume->cli->arguments, "columns")),
-                     form->excel ? search_filter(consume->view.search) : NULL, &problem) != STATUS_OK) {
+                     form->excel && !form->only_fields ? search_filter(consume->view.search) : NULL,
+                     &problem) != STATUS_OK) {
         cli_error("--columns: %s", problem.text);
         return false;
     }
+    if (!form->only_fields) {
+        return true;
+    }
+    const bool member =
+        arguments_has(&consume->cli->arguments, "group") || arguments_has(&consume->cli->arguments, "queue");
+
+    /* A member would commit or accept records that it has not printed yet. */
+    if (arguments_has(&consume->cli->arguments, "uncommitted") || (member && form->columns.count == 0)) {
+        cli_error("--fields cannot be used with --uncommitted, and needs --columns with --group or --queue");
+        return false;
+    }
+    consume->table = form->columns.count == 0 ? field_table_create(form) : NULL;
     return true;
+}
+
+static bool open_view(struct consume *consume)
+{
+    static const char *const decoding[] = {"decode", "registry", "schema", "key-schema", "columns", "excel", "fields"};
+    const struct cli *cli = consume->cli;
+    struct given_schema given[RECORD_PARTS];
+    struct arena arena;
+    struct view_options options = {
+        .given = given, .prints_keys = consume->json || consume->csv || format_has_verb(&consume->format, 'k')};
+
+    for (size_t i = 0; i < ARRAY_COUNT(decoding); i++) {
+        options.decodes = options.decodes || arguments_has(&cli->arguments, decoding[i]);
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    const bool opened = schema_files_read(cli, "key-schema", "key-message", &arena, &given[RECORD_KEY]) &&
+                        schema_files_read(cli, "schema", "message", &arena, &given[RECORD_VALUE]) &&
+                        record_view_open(&consume->view, consume->session, options);
+
+    arena_deinit(&arena);
+    return opened;
 }
 
 static int consume_prepared(struct consume *consume)
@@ -424,15 +499,13 @@ static int consume_prepared(struct consume *consume)
         cli_error("--ack needs --queue");
         return EXIT_USAGE;
     }
-    if (!record_view_open(&consume->view, consume->session,
-                          consume->json || consume->csv || format_has_verb(&consume->format, 'k')) ||
-        !take_columns(consume)) {
+    if (!open_view(consume) || !take_columns(consume)) {
         return EXIT_USAGE;
     }
     if (!routes_learn(consume->session, &consume->routes, ROUTES_PATIENCE_MS)) {
         return EXIT_FAILED;
     }
-    if (consume->csv) {
+    if (consume->csv && consume->table == NULL) {
         format_print_csv_heading(&consume->csv_form, &consume->out);
     }
     if (queue || arguments_has(&consume->cli->arguments, "group")) {
@@ -445,8 +518,19 @@ static int consume_prepared(struct consume *consume)
         consume_run(consume);
     }
     consume_flush(consume);
+    if (consume->table != NULL && !field_table_print(consume->table)) {
+        consume->failed = true;
+    }
     report_records(consume);
     return consume->failed ? EXIT_FAILED : consume->by_hand ? EXIT_INTERRUPTED : EXIT_DONE;
+}
+
+void consume_init(struct consume *consume, struct cli *cli, struct string topic)
+{
+    consume->cli = cli;
+    consume->left = INT64_MAX;
+    consumer_init(&consume->consumer);
+    routes_init(&consume->routes, topic);
 }
 
 void consume_free(struct consume *consume)
@@ -460,6 +544,7 @@ void consume_free(struct consume *consume)
     consumer_deinit(&consume->consumer);
     routes_deinit(&consume->routes);
     columns_deinit(&consume->csv_form.columns);
+    field_table_destroy(consume->table);
     format_deinit(&consume->format);
     buffer_deinit(&consume->out);
     memory_free(consume->partitions);
@@ -473,17 +558,15 @@ int consume_command(struct cli *cli)
     struct positions positions;
     int code = EXIT_USAGE;
 
-    consume->cli = cli;
-    buffer_init(&consume->out);
-    consumer_init(&consume->consumer);
-    routes_init(&consume->routes, string_of(cli->arguments.values[0]));
-    if (client_properties_read(cli, &consume->properties) && take_positions(cli, &positions) &&
-        take_time_range(cli, &positions) && take_format(cli, consume) &&
+    consume_init(consume, cli, string_of(cli->arguments.values[0]));
+    if (client_properties_read(cli, &consume->properties) &&
+        consume_take_positions(cli, arguments_has(&cli->arguments, "group"), &positions) && take_format(cli, consume) &&
         cli_option_integer(cli, "count", 1, INT64_MAX - 1, INT64_MAX, &consume->left)) {
         consume->properties.read_committed =
             consume->properties.read_committed && !arguments_has(&cli->arguments, "uncommitted");
         consume->positions = &positions;
-        consume->until_end = arguments_has(&cli->arguments, "exit") || positions.has_stop || positions.has_until;
+        consume->until_end = arguments_has(&cli->arguments, "exit") || positions.has_stop || positions.has_until ||
+                             consume->csv_form.only_fields;
         consume->session = cli_session(cli);
         code = consume->session != NULL ? consume_prepared(consume) : EXIT_FAILED;
     }

@@ -83,7 +83,9 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
         return CONSUMER_MORE;
     }
     if (consume->sink != NULL) {
-        consume->sink(consume->sink_context, placed->record);
+        consume->sink(consume->sink_context, placed);
+    } else if (consume->table != NULL) {
+        consume->failed = !field_table_add(consume->table, placed) || consume->failed;
     } else if (consume->csv) {
         format_print_csv(&consume->csv_form, placed, &consume->out);
     } else if (consume->json) {
@@ -96,7 +98,7 @@ enum consumer_verdict consume_print(struct consume *consume, struct placed_recor
     }
     consume->printed++;
     consume->left -= consume->left != INT64_MAX;
-    return consume->left == 0 || consume->closed ? CONSUMER_ENOUGH : CONSUMER_MORE;
+    return consume->left == 0 || consume->closed || consume->failed ? CONSUMER_ENOUGH : CONSUMER_MORE;
 }
 
 static bool is_in_time_range(const struct positions *positions, int64_t timestamp)
@@ -113,6 +115,7 @@ static enum consumer_verdict print_record(void *context, const struct batch_head
         .topic = consume->routes.topic,
         .partition = fetch->current->index,
         .append_time = batch->timestamp_type == TIMESTAMP_LOG_APPEND_TIME,
+        .compression = batch->compression,
         .leader_id = fetch->leader_id,
         .outcome = consume->consumer.outcome,
         .record = record,
@@ -138,7 +141,7 @@ static enum consumer_verdict print_record(void *context, const struct batch_head
         consume->failed = true;
         return CONSUMER_ENOUGH;
     }
-    return verdict;
+    return fetch->current->paused ? CONSUMER_ENOUGH : verdict;
 }
 
 /* Retention and trimming delete what is about to be read; then the log goes on behind it. Apache Kafka's answer does
@@ -351,8 +354,8 @@ void consume_take_responses(struct consume *consume)
 static bool partition_wanted(const struct consume *consume, const struct consume_partition *partition,
                              int32_t leader_id)
 {
-    return partition->placed && !partition->done && !partition->lost && partition->fetch == NULL &&
-           consume->routes.leaders[partition->index] == leader_id &&
+    return partition->placed && !partition->done && !partition->lost && !partition->paused &&
+           partition->fetch == NULL && consume->routes.leaders[partition->index] == leader_id &&
            partition->retry_ns <= env_now_ns(consume->session->env);
 }
 

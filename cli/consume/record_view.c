@@ -1,7 +1,6 @@
 /* See record_view.h. */
 #include "cli/consume/record_view.h"
 
-#include "cli/schemas/schema_files.h"
 #include "common/base/base64.h"
 #include "common/base/crc32c.h"
 
@@ -73,25 +72,19 @@ static bool take_search(struct record_view *view, const struct arguments *argume
     return add_keys(view, arguments);
 }
 
-bool record_view_open(struct record_view *view, struct session *session, bool prints_keys)
+bool record_view_open(struct record_view *view, struct session *session, struct view_options options)
 {
-    static const char *const decoding[] = {"decode", "registry", "schema", "key-schema", "where", "columns", "excel"};
-    const struct cli *cli = session->cli;
-    struct given_schema given[RECORD_PARTS];
-    bool decodes = false;
+    const struct arguments *arguments = &session->cli->arguments;
+    const bool decodes = options.decodes || arguments_has(arguments, "where");
 
     arena_init(&view->arena, SIZE_MAX / 2);
-    view->decodes_keys = prints_keys;
-    view->suggests_decoding = isatty(STDOUT_FILENO) == 1;
-    for (size_t i = 0; i < ARRAY_COUNT(decoding); i++) {
-        decodes = decodes || arguments_has(&cli->arguments, decoding[i]);
-    }
-    if (!take_search(view, &cli->arguments) ||
-        !schema_files_read(cli, "key-schema", "key-message", &view->arena, &given[RECORD_KEY]) ||
-        !schema_files_read(cli, "schema", "message", &view->arena, &given[RECORD_VALUE])) {
+    view->options = options;
+    view->options.given = NULL;
+    view->suggests_decoding = !options.raw && isatty(STDOUT_FILENO) == 1;
+    if (!take_search(view, arguments)) {
         return false;
     }
-    view->schemas = decodes ? cli_schemas_open(session, given) : NULL;
+    view->schemas = decodes ? cli_schemas_open(session, options.given) : NULL;
     return !decodes || view->schemas != NULL;
 }
 
@@ -179,6 +172,21 @@ static void suggest_decoding(struct record_view *view, const struct record *reco
     }
 }
 
+/* Such a record breaks the topic's consumers, but its text would pass for decoded JSON here. */
+static void report_unframed(struct record_view *view, const struct placed_record *placed)
+{
+    const struct decoded *value = &view->decoded[RECORD_VALUE];
+
+    if (!view->options.decodes || placed->record->value.data == NULL || value->form == DECODED_SCHEMA ||
+        value->problem.size > 0 || !codec_topic_has_subject(view->schemas->codec, RECORD_VALUE)) {
+        return;
+    }
+    if (view->unframed++ < VIEW_REASONS_MAX) {
+        cli_note("warning: the value of %.*s-%d@%" PRId64 " has no schema id, although the subject %.*s-value exists",
+                 STRING_ARGS(placed->topic), placed->partition, placed->record->offset, STRING_ARGS(placed->topic));
+    }
+}
+
 bool record_view_admit(struct record_view *view, struct placed_record *placed)
 {
     view->examined++;
@@ -191,11 +199,13 @@ bool record_view_admit(struct record_view *view, struct placed_record *placed)
     }
     view->aborted += placed->outcome == OUTCOME_ABORTED;
     view->open += placed->outcome == OUTCOME_OPEN;
-    if (view->schemas != NULL) {
-        const bool key = !view->decodes_keys || decode_part(view, placed, RECORD_KEY);
+    if (view->schemas != NULL && !view->options.raw) {
+        const bool key = !view->options.prints_keys || decode_part(view, placed, RECORD_KEY);
         const bool value = decode_part(view, placed, RECORD_VALUE);
 
         view->undecoded += !key || !value;
+        view->undecoded_values += !value;
+        report_unframed(view, placed);
         placed->decoded = view->decoded;
     } else if (view->suggests_decoding) {
         suggest_decoding(view, placed->record);
@@ -247,6 +257,9 @@ void record_view_report(struct record_view *view, bool marked)
 {
     if (view->undecoded > 1) {
         cli_note("warning: %" PRId64 " of the printed records are not decoded", view->undecoded);
+    }
+    if (view->unframed > VIEW_REASONS_MAX) {
+        cli_note("warning: %" PRId64 " of the printed records have no schema id", view->unframed);
     }
     view->told_unsearched = false; /* the count may have grown */
     record_view_report_search(view);

@@ -10,16 +10,24 @@
 /* Different reasons for not decoding that are reported; further ones are only counted. */
 #define VIEW_REASONS_MAX 10
 
+struct view_options {
+    const struct given_schema *given; /* as for cli_schemas_open */
+    bool decodes;                     /* also without --where */
+    bool prints_keys;                 /* so they are decoded too */
+    bool raw;                         /* records are decoded only for the search */
+};
+
 /* A zeroed view prints every record as it is. */
 struct record_view {
     struct search *search;       /* NULL: every record matches */
     struct cli_schemas *schemas; /* NULL: nothing is decoded */
     struct bytes exact_key;      /* null: none, or several */
     int64_t examined;
+    int64_t undecoded_values; /* of the printed records */
     bool lacks_schema; /* the last record could not be searched, because its schema was not found */
     /* Private. */
     bool has_text_key; /* --key, which an encoded key equals only once it is decoded */
-    bool decodes_keys;
+    struct view_options options;
     bool hinted;
     bool told_more_reasons;
     bool told_unsearched;
@@ -30,15 +38,15 @@ struct record_view {
     struct decoded decoded[RECORD_PARTS];
     int64_t unsearched; /* did not decode, so the search could not tell */
     int64_t undecoded;  /* of the printed records */
+    int64_t unframed;   /* printed values without a schema id, in a topic that has a subject */
     int64_t aborted;
     int64_t open;
     uint32_t reasons[VIEW_REASONS_MAX]; /* hashes of those reported */
     size_t reason_count;
 };
 
-/* Takes the options of the session's command. Keys are decoded for printing only if `prints_keys`. False after an error
- * line about the options. */
-bool record_view_open(struct record_view *view, struct session *session, bool prints_keys);
+/* Takes the SEARCH_OPTIONS of the session's command. False after an error line about them. */
+bool record_view_open(struct record_view *view, struct session *session, struct view_options options);
 /* Also for a zeroed view. */
 void record_view_close(struct record_view *view);
 /* Whether the record is to be printed. If so, sets placed->decoded, which lives until the next call. May run the

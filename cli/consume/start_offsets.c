@@ -47,6 +47,7 @@ static void find_bound(struct consume *consume, const int32_t *indexes, size_t c
 
         if (bound == BOUND_START) {
             partition->offset = offset;
+            partition->offset_first = offset;
             partition->offset_stop = INT64_MAX;
             partition->followed = kind != POSITION_OFFSET;
             partition->placed = true;

@@ -25,6 +25,7 @@ struct produce {
     uint64_t asked_ns;   /* when they were last */
     uint64_t leader_patience_ns; /* --timeout if it was given: so long may no leader take records of a partition */
     int64_t complaints;
+    bool shares_identity; /* with an earlier process, so a batch that is out of order is the owner's to report */
     bool waiting_told;   /* a note has said that a leader takes nothing */
     int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
     /* Called for each acknowledged batch; may be NULL. */

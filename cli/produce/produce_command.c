@@ -5,9 +5,12 @@
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
 #include "cli/client/configs.h"
 #include "cli/produce/batch_widening.h"
+#include "cli/produce/held_records.h"
 #include "cli/produce/key_placement.h"
 #include "cli/produce/produce_commands.h"
 #include "cli/produce/produce_source.h"
+#include "cli/produce/record_fields.h"
+#include "cli/progress/progress_line.h"
 #include "cli/text/times.h"
 #include "cli/text/zone.h"
 #include "common/base/memory.h"
@@ -19,7 +22,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#define OPTIONS_SIZE_MAX 65536
 #define ROUTES_AGE_MIN_NS (100 * NS_PER_MS)
 #define HEADERS_MAX 64
 
@@ -28,6 +30,7 @@ struct produce_setup {
     struct arena arena;
     struct record_header headers[HEADERS_MAX + 3]; /* the last for --delay, --at and --ttl */
     struct produce_input_options input;
+    struct record_fields fields;
     int64_t partition; /* or PRODUCE_PARTITION_ANY */
     bool scheduled;    /* an option has added a delivery header */
 };
@@ -39,6 +42,9 @@ struct run {
     struct record_encoder encoder;
     struct key_placement key_placement;
     struct batch_widening widening;
+    struct spool held;  /* has all records once the source has ended, if source.held */
+    int64_t input_size; /* in bytes; -1: unknown */
+    bool typed;         /* the input is a terminal */
     bool interrupted;
     bool zone_noted;
 };
@@ -79,10 +85,6 @@ static void add_record(struct run *run, const struct produce_record *record)
     const int32_t named =
         run->setup->partition != PRODUCE_PARTITION_ANY ? (int32_t)run->setup->partition : record->partition;
 
-    if (record->zone_assumed && !run->zone_noted) {
-        run->zone_noted = true;
-        cli_note(ZONE_NOTE, "a timestamp in the input");
-    }
     if (draft.timestamp == TIMESTAMP_NONE) {
         draft.timestamp = env_wall_ms(produce->session->env);
     }
@@ -107,8 +109,8 @@ static void add_record(struct run *run, const struct produce_record *record)
     }
 }
 
-/* Records of what has been read, until there is none or the producer is full. True: there may be more. */
-static bool take_records(struct run *run)
+/* Takes the records of what has been read, until there is none or the producer is full. True: there may be more. */
+static bool take_input(struct run *run)
 {
     struct produce_record record;
 
@@ -118,11 +120,54 @@ static bool take_records(struct run *run)
         if (status == STATUS_END) {
             return false;
         }
-        if (status == STATUS_OK) {
+        if (status == STATUS_OK && record.zone_assumed && !run->zone_noted) {
+            run->zone_noted = true;
+            cli_note(ZONE_NOTE, "a time in the input");
+        }
+        if (status == STATUS_OK && !run->source.held) {
             add_record(run, &record);
+        } else if (status == STATUS_OK && run->source.failed == 0) {
+            held_records_add(&run->held, &record.draft);
         }
     }
     return true;
+}
+
+/* The same, followed by the records that were held back, if all of the input has turned out to be good. */
+static bool take_records(struct run *run)
+{
+    struct produce_record record;
+    const bool more = take_input(run);
+
+    if (more || !run->source.held || !run->source.ended || run->source.failed > 0 || run->interrupted) {
+        return more;
+    }
+    while (!producer_is_full(&run->produce->producer)) {
+        if (!held_records_next(&run->held, &run->setup->input, &record)) {
+            return false;
+        }
+        add_record(run, &record);
+    }
+    return true;
+}
+
+static void show_progress(const struct run *run)
+{
+    const struct producer *producer = &run->produce->producer;
+    struct progress_sample sample = {"sent", "records", producer->delivered, producer->delivered, run->held.count};
+
+    if (run->source.held && !run->source.ended) {
+        sample = (struct progress_sample){"checked", "records", run->held.count, run->source.bytes, run->input_size};
+    } else if (!run->source.held && producer->delivered > 0) {
+        /* Reading is ahead of sending by the producer's memory, which may be all of the file. */
+        const double share = (double)producer->delivered / (double)(producer->delivered + producer->pending);
+
+        sample.done = (int64_t)((double)run->source.bytes * share);
+        sample.total = run->input_size;
+    }
+    if (!run->typed) {
+        progress_line_show(sample);
+    }
 }
 
 static void refresh_routes(struct produce *produce)
@@ -214,6 +259,9 @@ static bool produce_run(struct run *run)
         batch_widening_review(&run->widening, produce);
         const bool more = take_records(run);
 
+        if (run->held.failed && !source->ended) {
+            return false;
+        }
         if (source->ended && !more) {
             producer_flush(&produce->producer);
             if (produce->producer.pending == 0) {
@@ -227,6 +275,7 @@ static bool produce_run(struct run *run)
         if (!producer_is_full(&produce->producer)) {
             produce_source_read(source);
         }
+        show_progress(run);
         produce_wait(produce, UINT32_MAX);
     }
 }
@@ -415,11 +464,32 @@ static bool take_options(const struct cli *cli, struct produce_setup *setup, str
     setup->input.whole = arguments_has(&cli->arguments, "whole");
     setup->input.empty_is_null = arguments_has(&cli->arguments, "null");
     setup->input.json = arguments_has(&cli->arguments, "json");
-    return true;
+    return record_fields_take(&setup->fields, cli, &setup->input);
+}
+
+/* Sends all of the input, and returns the exit code. */
+static int send_input(struct run *run, uint64_t began_ns)
+{
+    struct produce *produce = run->produce;
+    const struct producer *producer = &produce->producer;
+
+    produce->session->changed = produce_server_changed;
+    produce->session->context = produce;
+    const bool whole = produce_run(run) && !run->held.failed;
+    const int64_t taken = producer->delivered + producer->failed + producer->pending;
+    const int64_t unsent = run->source.held && run->source.failed == 0 ? run->held.count - taken : 0;
+
+    if (run->source.held && run->source.failed > 0) {
+        cli_error("nothing was sent");
+    }
+    const int code =
+        report(produce, run->source.failed + unsent, (env_now_ns(produce->session->env) - began_ns) / NS_PER_MS);
+
+    return run->interrupted ? EXIT_INTERRUPTED : whole ? code : EXIT_FAILED;
 }
 
 /* Runs the prepared command; the exit code. */
-static int produce_prepared(struct produce *produce, const struct produce_setup *setup)
+static int produce_prepared(struct produce *produce, struct produce_setup *setup)
 {
     const struct arguments *arguments = &produce->cli->arguments;
     struct run run = {.produce = produce, .setup = setup};
@@ -428,12 +498,18 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
 
     produce_source_init(&run.source, produce, &setup->input, &run.encoder, arguments->values + 1,
                         arguments->value_count - 1);
+    run.source.held = held_records_wanted(&setup->input, run.source.files, run.source.file_count);
+    run.input_size = input_files_size(run.source.files, run.source.file_count);
+    run.typed = run.input_size < 0 && isatty(STDIN_FILENO);
     if (runtime_on_signal(produce->session->loop, SIGINT, interrupted, &run) != STATUS_OK) {
         cli_note("cannot handle SIGINT: an interrupt will lose unsent records");
     }
     if (routes_learn(produce->session, &produce->routes, ROUTES_PATIENCE_MS) &&
         (!setup->scheduled || check_delivery_headers(produce))) {
         code = record_encoder_open(&run.encoder, produce->session);
+    }
+    if (code == EXIT_DONE && !record_fields_bind(&setup->fields, &setup->input, &run.encoder, &setup->arena)) {
+        code = EXIT_FAILED;
     }
     if (code == EXIT_DONE) {
         produce_take_routes(produce);
@@ -442,13 +518,7 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
             cli_error("topic %.*s has no partition %d", STRING_ARGS(produce->routes.topic), (int)setup->partition);
             cli_hint("choose a partition below %d, the topic's partition count", produce->routes.partition_count);
         } else {
-            produce->session->changed = produce_server_changed;
-            produce->session->context = produce;
-            const bool whole = produce_run(&run);
-
-            code = report(produce, run.source.failed, (env_now_ns(produce->session->env) - began_ns) / NS_PER_MS);
-            code = whole ? code : EXIT_FAILED;
-            code = run.interrupted ? EXIT_INTERRUPTED : code;
+            code = send_input(&run, began_ns);
         }
     }
     /* Nothing may call back into memory that is about to go. */
@@ -456,6 +526,7 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
     produce_source_deinit(&run.source);
     record_encoder_close(&run.encoder);
     memory_free(run.key_placement.keys);
+    spool_deinit(&run.held);
     return code;
 }
 
@@ -465,7 +536,7 @@ int produce_command(struct cli *cli)
     struct produce_setup *setup = memory_alloc_zero(1, sizeof(*setup));
     int code = EXIT_USAGE;
 
-    arena_init(&setup->arena, OPTIONS_SIZE_MAX);
+    arena_init(&setup->arena, SIZE_MAX / 2);
     produce->cli = cli;
     produce->leader_patience_ns =
         arguments_global(&cli->arguments, "timeout") != NULL ? cli->timeout_ms * NS_PER_MS : UINT64_MAX;

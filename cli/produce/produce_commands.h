@@ -4,6 +4,9 @@
 
 #include "cli/client/cli.h"
 
+extern const struct option produce_options[];
+extern const struct example produce_examples[];
+
 int produce_command(struct cli *cli);
 
 #endif

@@ -139,7 +139,7 @@ static void recognize(struct produce_source *source)
     struct stat file;
 
     if (source->begun || input->options.whole || input->options.json || input->options.delimiter.data != NULL ||
-        !text_skip_mark(&start)) {
+        input->options.csv != NULL || input->options.key_fields != NULL || !text_skip_mark(&start)) {
         return;
     }
     const struct string separator = input->options.key_delimiter;
@@ -172,6 +172,7 @@ static void take_read(struct produce_source *source)
     if (source->got > 0) {
         recognize(source);
         source->begun = true;
+        source->bytes += source->got;
         produce_input_add(&source->input, buffer_bytes(&source->text));
         buffer_clear(&source->text);
         if (source->encoder->schemas != NULL) {
@@ -260,6 +261,16 @@ enum status produce_source_next(struct produce_source *source, struct produce_re
         status = STATUS_INVALID;
         why = problem.text;
     }
+    if (status == STATUS_OK && source->held &&
+        RECORD_BATCH_HEADER_SIZE + record_size(&record->draft, 0, 0) >
+            source->produce->producer.options.request_size_max) {
+        status = STATUS_TOO_LARGE;
+        why = "the record is larger than max.request.size; raise that with -X, and the topic's max.message.bytes";
+    }
+    if (status == STATUS_OK && record->title_line > 0) {
+        cli_note("%s: the header is taken to be the row below the title in line %" PRId64, source_name(source),
+                 record->title_line);
+    }
     if (status == STATUS_END) {
         if (source->through && !source->reading && !source->ended) {
             next_file(source);
@@ -269,7 +280,7 @@ enum status produce_source_next(struct produce_source *source, struct produce_re
                  source->options->delimiter.data == NULL ? "line" : "record", source->input.number, why);
         if (source->input.stopped) {
             source->through = true;
-            cli_note("the rest of %s is not sent", source_name(source));
+            cli_note("the rest of %s is not %s", source_name(source), source->held ? "checked" : "sent");
         }
     }
     for (size_t i = 0; status == STATUS_OK && i < record->ignored_count; i++) {
@@ -292,6 +303,8 @@ void produce_source_finish(struct produce_source *source)
     if (!is_standard_input(source)) {
         complain(source, "interrupted: %s was not read completely%s", *source->files,
                  source->file_count > 1 ? ", and the remaining files were skipped" : "");
+    } else if (source->held) {
+        complain(source, "interrupted: standard input was not read completely");
     } else if (produce_input_unfinished(&source->input)) {
         complain(source, "interrupted: record %" PRId64 " of the input was not complete", source->input.number + 1);
     }

@@ -26,6 +26,8 @@ struct produce_source {
     /* A read has ended, and `input` gets its text with the next produce_source_next. The loop may run while the caller
      * holds a record, whose views that text would move. */
     bool arrived;
+    bool held;      /* set by the owner: no record is sent unless all of them are good */
+    int64_t bytes;  /* that have been read */
     int64_t failed; /* what was read, or should have been, and became no record */
     uint32_t reported[PRODUCE_REPORTED_MAX]; /* hashes of the ignored JSON members that a warning has named */
     size_t reported_count;

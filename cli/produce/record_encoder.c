@@ -91,25 +91,33 @@ static bool check_exists(const struct record_encoder *encoder, enum record_part 
     return false;
 }
 
-/* The topic's consumers would fail on a plain key, and it would go to another partition than the encoded one. */
-static void warn_of_plain_keys(const struct record_encoder *encoder, const struct arguments *arguments)
+/* The topic's consumers would fail on a plain key, and it would go to another partition than the encoded one. So the
+ * subject TOPIC-key, if it exists, encodes the keys of --key-field. The text of other keys is not JSON, and is refused.
+ * False after an error line. */
+static bool follow_key_subject(struct record_encoder *encoder, const struct arguments *arguments)
 {
+    const bool of_fields = arguments_has(arguments, "key-field");
     struct schema_problem problem;
-    struct buffer name;
 
     if (encoder->chosen[RECORD_KEY].named || !encoder->chosen[RECORD_VALUE].named ||
-        !(arguments_has(arguments, "key") || arguments_has(arguments, "key-delimiter"))) {
-        return;
+        !(of_fields || arguments_has(arguments, "key") || arguments_has(arguments, "key-delimiter")) ||
+        arguments_has(arguments, "plain-keys")) {
+        return true;
     }
-    buffer_init(&name);
-    buffer_append_format(&name, "%s-key", arguments->values[0]);
-    const struct schema_key key = {.subject = {(const char *)name.data, name.size}, .version = SCHEMA_VERSION_LATEST};
+    buffer_append_format(&encoder->key_subject, "%s-key", arguments->values[0]);
+    const struct schema_key key = {.subject = {(const char *)encoder->key_subject.data, encoder->key_subject.size},
+                                   .version = SCHEMA_VERSION_LATEST};
 
-    if (look_up(encoder, &key, &problem) == STATUS_OK) {
-        cli_note("warning: the keys are sent without encoding, although the topic has a schema for keys");
-        cli_hint("to encode them: --key-subject %.*s", STRING_ARGS(key.subject));
+    if (look_up(encoder, &key, &problem) != STATUS_OK) {
+        return true;
     }
-    buffer_deinit(&name);
+    encoder->chosen[RECORD_KEY] = (struct produce_schema){.key = key, .named = true};
+    if (!of_fields) {
+        cli_error("the keys would be sent without encoding, although the topic has a schema for keys");
+        cli_hint("give them as JSON with --key-subject %.*s, or send them as they are with --plain-keys",
+                 STRING_ARGS(key.subject));
+    }
+    return of_fields;
 }
 
 int record_encoder_open(struct record_encoder *encoder, struct session *session)
@@ -142,14 +150,14 @@ int record_encoder_open(struct record_encoder *encoder, struct session *session)
     if (!check_exists(encoder, RECORD_KEY) || !check_exists(encoder, RECORD_VALUE)) {
         return EXIT_FAILED;
     }
-    warn_of_plain_keys(encoder, arguments);
-    return EXIT_DONE;
+    return follow_key_subject(encoder, arguments) ? EXIT_DONE : EXIT_FAILED;
 }
 
 void record_encoder_close(struct record_encoder *encoder)
 {
     cli_schemas_close(encoder->schemas);
     buffer_deinit(&encoder->subject);
+    buffer_deinit(&encoder->key_subject);
     buffer_deinit(&encoder->headers);
 }
 

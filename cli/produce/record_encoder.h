@@ -10,6 +10,7 @@ struct record_encoder {
     struct cli_schemas *schemas; /* NULL: neither the options nor the input can name a schema */
     struct produce_schema chosen[RECORD_PARTS];
     struct buffer subject; /* TOPIC-value */
+    struct buffer key_subject;
     struct buffer headers; /* of struct record_header, for the last record */
     bool ignore_rules;
 };

@@ -77,7 +77,7 @@ static void settle(struct produce *produce, const char *where, struct producer_b
             cli_hint("check the cluster: millrace status");
         }
     } else if (produce->producer.failed > failed) {
-        if (!produce->hopeless) {
+        if (!produce->hopeless && !(produce->shares_identity && code == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER)) {
             produce_complain(produce, partition, where, code, answer->error_message);
         }
         if (code == ERROR_MESSAGE_TOO_LARGE && record_count > 1 && produce->complaints == 1) {

@@ -20,9 +20,12 @@ struct csv_rows {
     struct string cells[CSV_CELLS_MAX];
     size_t count;    /* of the row's cells; may exceed CSV_CELLS_MAX */
     size_t row_size; /* bytes that were parsed since the last row */
+    size_t quotes;   /* among those; counted until there is a bare cell */
     int64_t line;    /* of the byte at `at` */
     int64_t row_line;
     char separator;
+    bool has_columns;
+    bool has_bare_cell; /* some cell so far has had no quotes */
     bool begun;
     bool ended;
     bool stopped;
@@ -82,6 +85,16 @@ void csv_rows_add(struct csv_rows *rows, struct bytes bytes)
 void csv_rows_end(struct csv_rows *rows)
 {
     rows->ended = true;
+}
+
+bool csv_rows_have_columns(const struct csv_rows *rows)
+{
+    return rows->has_columns;
+}
+
+bool csv_rows_have_ended(const struct csv_rows *rows)
+{
+    return rows->ended;
 }
 
 struct string csv_trim(struct string cell)
@@ -167,10 +180,11 @@ static bool begin_text(struct csv_rows *rows)
         if (candidate == candidates || score > best) {
             best = score;
             csv_set_delim(&rows->parser, (unsigned char)*candidate);
-            /* Blanks belong to a cell, unless the file has one after every separator. */
-            csv_set_space_func(&rows->parser, trial.padded > 0 && trial.unpadded == 0 ? is_space : is_never_space);
+            /* Blanks belong to a cell, unless the file has one after nearly every separator. */
+            csv_set_space_func(&rows->parser, trial.padded > 4 * trial.unpadded ? is_space : is_never_space);
         }
     }
+    rows->has_columns = best > 0;
     return true;
 }
 
@@ -192,6 +206,16 @@ static void take_row(int terminator UNUSED, void *context)
     ((struct csv_rows *)context)->row_complete = true;
 }
 
+static size_t count_quotes(struct bytes text)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        count += text.data[i] == '"';
+    }
+    return count;
+}
+
 /* Parses up to the next line end, so that at most one row is completed. False if the text is not CSV. */
 static bool parse_line(struct csv_rows *rows)
 {
@@ -206,6 +230,7 @@ static bool parse_line(struct csv_rows *rows)
     rows->line += end != NULL && !(rows->after_return && *start == '\n');
     rows->after_return = early != NULL;
     rows->row_size += rows->row_size > 0 || start != end ? size : 0;
+    rows->quotes += rows->has_bare_cell ? 0 : count_quotes(bytes_of(start, size));
     rows->at += size;
     return csv_parse(&rows->parser, start, size, take_cell, take_row, rows) == size;
 }
@@ -217,6 +242,7 @@ static const char *parse_row(struct csv_rows *rows)
         rows->row_complete = false;
         rows->count = 0;
         rows->row_size = 0;
+        rows->quotes = 0;
         buffer_clear(&rows->contents);
     }
     while (!rows->row_complete && rows->at < rows->text.size) {
@@ -239,10 +265,13 @@ static const char *finish_row(struct csv_rows *rows)
     const char *at = (const char *)buffer_bytes(&rows->contents).data;
     bool valid = utf8_valid(buffer_bytes(&rows->contents)) && memchr(at, 0, rows->contents.size) == NULL;
 
+    /* libcsv does not tell which cells had quotes. Those that had them account for two, and two for each inner one. */
+    rows->has_bare_cell =
+        rows->has_bare_cell || rows->quotes != 2 * (rows->count + count_quotes(buffer_bytes(&rows->contents)));
     for (struct string *cell = rows->cells; cell < rows->cells + rows->count; cell++) {
         /* The contents as a whole are valid, so a cell is unless it begins within a character. */
         valid = valid && (cell->size == 0 || (*at & 0xc0) != 0x80);
-        cell->data = cell->data != NULL ? at : NULL;
+        cell->data = cell->size > 0 || (cell->data != NULL && rows->has_bare_cell) ? at : NULL;
         at += cell->size;
     }
     return valid ? NULL : "the text is not UTF-8; save the file as CSV in UTF-8";

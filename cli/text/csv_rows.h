@@ -15,7 +15,8 @@
 
 /* The views live until the next call of csv_rows_next. */
 struct csv_row {
-    const struct string *cells; /* UTF-8; an empty cell is null unless it has quotes */
+    /* UTF-8. An empty cell is null, unless it has quotes in a file that does not put them around every cell. */
+    const struct string *cells;
     size_t count;
     int64_t line; /* where the row begins, from 1 */
 };
@@ -33,6 +34,11 @@ void csv_rows_end(struct csv_rows *rows);
 /* STATUS_END: there is no row now. STATUS_INVALID: the text at row->line is not CSV in UTF-8 or exceeds a limit, and
  * *why, a constant, says so. Only STATUS_END follows that. */
 MUST_USE enum status csv_rows_next(struct csv_rows *rows, struct csv_row *row, const char **why);
+
+/* Once a row has been taken: whether the first rows have a separator, so that the table has several columns. */
+bool csv_rows_have_columns(const struct csv_rows *rows);
+/* Whether csv_rows_end has been called. */
+bool csv_rows_have_ended(const struct csv_rows *rows);
 
 /* `cell` without the blanks around it. */
 struct string csv_trim(struct string cell);

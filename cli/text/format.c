@@ -1,6 +1,7 @@
 /* See format.h. */
 #include "cli/text/format.h"
 
+#include "cli/text/csv_cells.h"
 #include "cli/text/text.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
@@ -297,17 +298,6 @@ void format_print_json(const struct placed_record *placed, struct buffer *out)
     buffer_append(out, "\n", 1);
 }
 
-/* Spreadsheets may skip blanks before they look for a formula. */
-static bool resembles_formula(struct bytes text)
-{
-    size_t at = 0;
-
-    while (at < text.size && text.data[at] == ' ') {
-        at++;
-    }
-    return at < text.size && strchr("=+-@\t\r\n", text.data[at]) != NULL;
-}
-
 /* Whether Excel would drop leading zeros or round the last digits. */
 static bool has_fragile_digits(const struct csv_form *form, struct bytes text)
 {
@@ -367,19 +357,31 @@ static const char *separator_of(const struct csv_form *form)
     return form->decimal_comma ? ";" : ",";
 }
 
-/* Appends a separator and the cell. */
-static void print_cell(const struct csv_form *form, struct bytes bytes, struct buffer *out)
+static bool needs_quotes(const struct csv_form *form, struct bytes text)
 {
-    buffer_append(out, separator_of(form), 1);
+    static const bool special[256] = {['"'] = true, [','] = true, [';'] = true, ['\r'] = true, ['\n'] = true};
+    bool needed = !form->only_fields || text.size == 0;
+
+    for (size_t at = 0; at < text.size && !needed; at++) {
+        needed = special[text.data[at]];
+    }
+    return needed;
+}
+
+void format_print_csv_text(const struct csv_form *form, struct bytes bytes, struct buffer *out)
+{
+    json_append_char(out, *separator_of(form));
     if (bytes.data == NULL) {
         return;
     }
-    buffer_append(out, "\"", 1);
-    if (utf8_is_plain_text(bytes)) {
-        const bool marked = resembles_formula(bytes) || has_fragile_digits(form, bytes) || is_misread(form, bytes);
+    const size_t quotes = needs_quotes(form, bytes) ? 1 : 0;
 
-        buffer_append(out, "'", marked ? 1 : 0);
-        for (const uint8_t *quote; (quote = memchr(bytes.data, '"', bytes.size)) != NULL;) {
+    json_append_raw(out, (struct string){"\"", quotes});
+    if (utf8_is_plain_text(bytes)) {
+        if (cell_resembles_formula(bytes) || has_fragile_digits(form, bytes) || is_misread(form, bytes)) {
+            json_append_char(out, '\'');
+        }
+        for (const uint8_t *quote; quotes > 0 && (quote = memchr(bytes.data, '"', bytes.size)) != NULL;) {
             const size_t size = (size_t)(quote - bytes.data) + 1;
 
             buffer_append(out, bytes.data, size);
@@ -391,39 +393,66 @@ static void print_cell(const struct csv_form *form, struct bytes bytes, struct b
         buffer_append_format(out, "base64:");
         base64_append(out, bytes);
     }
-    buffer_append(out, "\"", 1);
+    json_append_raw(out, (struct string){"\"", quotes});
 }
 
-static void print_field(const struct csv_form *form, struct string json, struct buffer *out)
+void format_print_csv_field(const struct csv_form *form, struct string json, struct buffer *out)
 {
     struct exact_number number;
-    struct buffer scratch;
 
-    buffer_init(&scratch);
     if (json.size == 0 || string_is(json, "null")) {
-        print_cell(form, BYTES_NULL, out);
+        format_print_csv_text(form, BYTES_NULL, out);
     } else if (json.size >= 2 && json.data[0] == '"') {
-        print_cell(form, bytes_of_string(json_unescape((struct string){json.data + 1, json.size - 2}, &scratch)), out);
+        struct buffer scratch = {0};
+        const struct string text = json_unescape((struct string){json.data + 1, json.size - 2}, &scratch);
+
+        format_print_csv_text(form, bytes_of_string(text), out);
+        buffer_deinit(&scratch);
     } else if (exact_number_read(json, &number) && !has_fragile_digits(form, bytes_of_string(json))) {
-        buffer_append(out, separator_of(form), 1);
+        json_append_char(out, *separator_of(form));
         for (size_t i = 0; i < json.size; i++) {
-            buffer_append(out, json.data[i] == '.' && form->decimal_comma ? "," : &json.data[i], 1);
+            json_append_char(out, json.data[i] == '.' && form->decimal_comma ? ',' : json.data[i]);
         }
     } else {
-        print_cell(form, bytes_of_string(json), out);
+        format_print_csv_text(form, bytes_of_string(json), out);
     }
-    buffer_deinit(&scratch);
+}
+
+void format_end_csv_row(size_t start, struct buffer *out)
+{
+    out->size--;
+    memmove(out->data + start, out->data + start + 1, out->size - start);
+    /* Readers skip an empty line. */
+    json_append_raw(out, out->size == start ? STRING("\"\"\r\n") : STRING("\r\n"));
+}
+
+static void print_column_cells(struct csv_form *form, const struct placed_record *placed, struct buffer *out)
+{
+    for (size_t i = 0; i < form->columns.count; i++) {
+        const struct string cell = columns_cell(&form->columns, i, placed->record, placed->decoded);
+
+        form->found[i] = form->found[i] || cell.data != NULL;
+        format_print_csv_field(form, cell, out);
+    }
 }
 
 void format_print_csv_heading(const struct csv_form *form, struct buffer *out)
 {
     const char *gap = separator_of(form);
 
-    buffer_append_format(out, "%spartition%soffset%stime%skey", form->excel ? "\xef\xbb\xbf" : "", gap, gap, gap);
-    for (size_t i = 0; i < form->columns.count; i++) {
-        print_cell(form, bytes_of_string(form->columns.names[i]), out);
+    buffer_append_format(out, "%s", form->excel ? UTF8_MARK : "");
+    const size_t start = out->size;
+
+    if (!form->only_fields) {
+        buffer_append_format(out, "%spartition%soffset%stime%skey", gap, gap, gap, gap);
     }
-    buffer_append_format(out, "%svalue%sheaders%stransaction\r\n", gap, gap, gap);
+    for (size_t i = 0; i < form->columns.count; i++) {
+        format_print_csv_text(form, bytes_of_string(form->columns.names[i]), out);
+    }
+    if (!form->only_fields) {
+        buffer_append_format(out, "%svalue%sheaders%stransaction", gap, gap, gap);
+    }
+    format_end_csv_row(start, out);
 }
 
 void format_print_csv(struct csv_form *form, const struct placed_record *placed, struct buffer *out)
@@ -433,26 +462,28 @@ void format_print_csv(struct csv_form *form, const struct placed_record *placed,
     struct buffer headers;
     const char *gap = separator_of(form);
 
+    if (form->only_fields) {
+        const size_t start = out->size;
+
+        print_column_cells(form, placed, out);
+        format_end_csv_row(start, out);
+        return;
+    }
     buffer_append_format(out, "%" PRId32 "%s%" PRId64 "%s", placed->partition, gap, record->offset, gap);
     if (record->timestamp >= 0) {
         const struct json_time time = {record->timestamp / 1000, (int32_t)(record->timestamp % 1000) * 1000000};
 
         json_append_time(out, JSON_TIME_INSTANT, time, 3);
     }
-    print_cell(form, shown_part(placed, RECORD_KEY), out);
-    for (size_t i = 0; i < form->columns.count; i++) {
-        const struct string cell = columns_cell(&form->columns, i, record, placed->decoded);
-
-        form->found[i] = form->found[i] || cell.data != NULL;
-        print_field(form, cell, out);
-    }
-    print_cell(form, shown_part(placed, RECORD_VALUE), out);
+    format_print_csv_text(form, shown_part(placed, RECORD_KEY), out);
+    print_column_cells(form, placed, out);
+    format_print_csv_text(form, shown_part(placed, RECORD_VALUE), out);
     buffer_init(&headers);
     if (record->header_count > 0) {
         json_writer_init(&json, &headers);
         format_json_headers(&json, record);
     }
-    print_cell(form, bytes_of(headers.data, headers.size), out);
+    format_print_csv_text(form, bytes_of(headers.data, headers.size), out);
     buffer_deinit(&headers);
     buffer_append_format(out, "%s%s\r\n", gap, mark_of(placed) != NULL ? mark_of(placed) : "");
 }

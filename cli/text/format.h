@@ -32,6 +32,7 @@ struct placed_record {
     struct string topic;
     int32_t partition;
     bool append_time; /* the timestamp is the log's */
+    enum compression compression; /* of its batch; only set for a fetched record */
     int32_t leader_id;
     int16_t delivery_count; /* of a record that a share group has acquired; else 0 */
     enum record_outcome outcome;
@@ -59,6 +60,7 @@ struct csv_form {
     struct columns columns; /* follow the key; they need decoded records */
     bool excel;             /* a byte-order mark, and an apostrophe before digits that a number would not keep */
     bool decimal_comma;     /* in the columns' numbers, with semicolons between the cells */
+    bool only_fields;       /* `columns` are the only ones, and a cell has quotes only if it needs them */
     bool found[FILTER_COMPARISONS_MAX]; /* for each column: a printed record had its field */
 };
 
@@ -66,5 +68,10 @@ void format_print_csv_heading(const struct csv_form *form, struct buffer *out);
 /* One row of RFC 4180. Null is an empty cell, and binary data is "base64:...". An apostrophe precedes text that a
  * spreadsheet would take for a formula. */
 void format_print_csv(struct csv_form *form, const struct placed_record *placed, struct buffer *out);
+/* For other tables in the same form. These two append a separator and a cell, which is text or JSON, and may be null.
+ * The third ends a row of at least one such cell that begins at out->data[start], and removes its first separator. */
+void format_print_csv_text(const struct csv_form *form, struct bytes bytes, struct buffer *out);
+void format_print_csv_field(const struct csv_form *form, struct string json, struct buffer *out);
+void format_end_csv_row(size_t start, struct buffer *out);
 
 #endif

@@ -20,12 +20,15 @@ void produce_input_init(struct produce_input *input, const struct produce_input_
     }
     buffer_init(&input->text);
     arena_init(&input->arena, ARENA_LIMIT);
+    input->table = options->csv != NULL ? csv_records_create(options->csv) : NULL;
 }
 
 void produce_input_deinit(struct produce_input *input)
 {
     buffer_deinit(&input->text);
     arena_deinit(&input->arena);
+    buffer_deinit(&input->key);
+    csv_records_destroy(input->table);
 }
 
 static bool is_lines(const struct produce_input *input)
@@ -89,6 +92,10 @@ static bool has_binary_value(const struct produce_input *input, struct bytes lin
 
 void produce_input_add(struct produce_input *input, struct bytes bytes)
 {
+    if (input->table != NULL) {
+        csv_rows_add(csv_records_rows(input->table), bytes);
+        return;
+    }
     if (input->at >= COMPACT_MIN) {
         memmove(input->text.data, input->text.data + input->at, input->text.size - input->at);
         input->text.size -= input->at;
@@ -101,6 +108,9 @@ void produce_input_add(struct produce_input *input, struct bytes bytes)
 void produce_input_end(struct produce_input *input)
 {
     input->ended = true;
+    if (input->table != NULL) {
+        csv_rows_end(csv_records_rows(input->table));
+    }
     if (is_lines(input) && input->number == 0 && input->text.size > 0 &&
         memchr(input->text.data, '\n', input->text.size) == NULL &&
         !has_binary_value(input, buffer_bytes(&input->text))) {
@@ -216,10 +226,8 @@ static bool opens_json(struct bytes text, struct arena *arena)
            error_at == text.size;
 }
 
-static enum status read_piece(struct produce_input *input, struct bytes piece, struct produce_record *record,
-                              const char **why)
+static void begin_record(const struct produce_input *input, struct produce_record *record)
 {
-    arena_reset(&input->arena);
     *record = (struct produce_record){
         .draft = {.timestamp = TIMESTAMP_NONE,
                   .key = input->options.key,
@@ -227,6 +235,44 @@ static enum status read_piece(struct produce_input *input, struct bytes piece, s
                   .header_count = input->options.header_count},
         .partition = PRODUCE_PARTITION_ANY,
     };
+}
+
+static enum status take_key_fields(struct produce_input *input, struct produce_record *record, const char **why)
+{
+    const struct string value = {(const char *)record->draft.value.data, record->draft.value.size};
+
+    buffer_clear(&input->key);
+    const enum status status = key_fields_read_json(input->options.key_fields, value.data != NULL ? value : STRING(""),
+                                                    &input->arena, &input->key, &input->problem);
+
+    record->draft.key = buffer_bytes(&input->key);
+    *why = input->problem.text;
+    return status;
+}
+
+static enum status next_table_record(struct produce_input *input, struct produce_record *record, const char **why)
+{
+    struct csv_record row;
+    const enum status status = csv_records_next(input->table, &row, &input->problem);
+
+    if (status != STATUS_END) {
+        begin_record(input, record);
+        record->draft.key = row.key.data != NULL ? row.key : input->options.key;
+        record->draft.value = row.value;
+        record->zone_assumed = row.zone_assumed;
+        record->title_line = row.title_line;
+        input->number = row.line;
+        input->stopped = row.last;
+        *why = input->problem.text;
+    }
+    return status;
+}
+
+static enum status read_piece(struct produce_input *input, struct bytes piece, struct produce_record *record,
+                              const char **why)
+{
+    arena_reset(&input->arena);
+    begin_record(input, record);
     if (!input->options.json) {
         plain_record(input, piece, record);
     }
@@ -236,12 +282,19 @@ static enum status read_piece(struct produce_input *input, struct bytes piece, s
                "one line, as jq -c does";
         return STATUS_INVALID;
     }
+    if (input->options.key_fields != NULL) {
+        return take_key_fields(input, record, why);
+    }
     return input->options.json ? produce_json_read(piece, &input->arena, record, why) : STATUS_OK;
 }
 
 enum status produce_input_next(struct produce_input *input, struct produce_record *record, const char **why)
 {
     struct bytes piece;
+
+    if (input->table != NULL) {
+        return next_table_record(input, record, why);
+    }
     enum status status = input->stopped ? STATUS_END : next_record(input, &piece);
 
     if (status != STATUS_OK) {

@@ -1,5 +1,5 @@
-/* Cuts what `produce` reads into records: lines or other delimited pieces, with keys split off, or JSON lines. Pure:
- * bytes are given as they come, records are taken until there is none.
+/* Cuts what `produce` reads into records: lines or other delimited pieces, with keys split off, JSON lines, or the rows
+ * of a table. Pure: bytes are given as they come, records are taken until there is none.
  *
  * Lines lose a UTF-8 byte-order mark and the carriage return of Windows, unless they are binary. A text without line
  * feeds is split at carriage returns, a blank line is no record, and UTF-16 is refused. With other delimiters every
@@ -7,6 +7,7 @@
 #ifndef CLI_PRODUCE_INPUT_H
 #define CLI_PRODUCE_INPUT_H
 
+#include "cli/text/csv_records.h"
 #include "common/base/arena.h"
 #include "common/base/buffer.h"
 #include "common/base/status.h"
@@ -27,6 +28,8 @@ struct produce_input_options {
     bool json;                   /* -J */
     const struct record_header *headers; /* of every record */
     size_t header_count;
+    const struct csv_options *csv;       /* NULL: the input is no table */
+    const struct key_fields *key_fields; /* NULL: none */
 };
 
 struct produce_input {
@@ -41,6 +44,9 @@ struct produce_input {
     bool stopped;    /* a piece was too large, or the first one was no record: the rest is ignored */
     int64_t number;  /* of the last piece, from 1; blank lines count */
     struct arena arena; /* of the last record */
+    struct csv_records *table; /* reads all the text if options.csv is set; else NULL */
+    struct buffer key;         /* that key_fields has made */
+    struct schema_problem problem;
 };
 
 /* The schema with which a key or value is to be encoded. */
@@ -59,7 +65,8 @@ struct produce_record {
     int32_t partition; /* or PRODUCE_PARTITION_ANY */
     struct string ignored[PRODUCE_IGNORED_MAX]; /* the first names of JSON members that are not in the record */
     size_t ignored_count;
-    bool zone_assumed; /* its timestamp was written without a time zone */
+    bool zone_assumed;  /* a time in it was written without a zone */
+    int64_t title_line; /* as in struct csv_record */
 };
 
 void produce_input_init(struct produce_input *input, const struct produce_input_options *options);

@@ -71,7 +71,7 @@ bool utf8_valid(struct bytes text)
     size_t at = 0;
 
     while (at < text.size) {
-        const size_t size = utf8_sequence(text.data + at, text.size - at);
+        const size_t size = text.data[at] < 0x80 ? 1 : utf8_sequence(text.data + at, text.size - at);
 
         if (size == 0) {
             return false;

@@ -6,6 +6,7 @@
 #ifndef SCHEMA_FORMAT_H
 #define SCHEMA_FORMAT_H
 
+#include "common/schema/fields.h"
 #include "common/schema/framing.h"
 
 /* Nested arrays and objects in a decoded value. A line of an export encloses it, and must still be readable. */
@@ -66,6 +67,8 @@ struct schema_format {
     /* Appends the payload without framing. A member that the schema lacks is an error. */
     enum status (*encode)(void *parsed, const struct message_indexes *indexes, const struct json_value *value,
                           struct buffer *out, struct schema_problem *problem);
+    /* Appends a struct schema_field for each field. The names live as long as `parsed`. */
+    void (*list_fields)(void *parsed, const struct message_indexes *indexes, struct buffer *out);
 };
 
 #endif

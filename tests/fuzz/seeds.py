@@ -322,6 +322,8 @@ TEXTS = {
                  b'\1\x81\7\1\3key\5val\xffe\1h\2vv\1i\0',
                  b'\2{"a": [1, -2.5e3, true, null, "\\u00e9\\ud83d\\ude00\\n"], "b": {}}',
                  b'\3aGVsbG8=', b'\4\1one\ntwo\n\nthree', b'\4\3key:value\n:\nnone', b'\4\6k:vab:abab',
+                 b'\4\x30Title\nn;t;j;a;x\r\n+01.0;2026-01-31 08:00;"[1, {}]";true;"a\n""b"" "\n\n2;;;;\'=1',
+                 b'\4\x50sep=|\nn|a\n1,5|x\n', b'\4\x21{"n": "k"}\n{"n": {"a": 1}}\n{}',
                  b'\4\x09{"key": "k", "value": {"base64": "AAEC"}, "headers": {"a": "b"}, "timestamp": 5, '
                  b'"partition": 2}\nnot json\n{"value": null}\n',
                  b'\4\x09{"key": {"base64": "?"}}\n{"headers": [["a", "b"], ["c", null], {"x": 1}]}\n'

@@ -135,4 +135,5 @@ const struct schema_format AVRO_FORMAT = {.parse = format_parse,
                                           .destroy = format_destroy,
                                           .name = format_name,
                                           .decode = format_decode,
-                                          .encode = format_encode};
+                                          .encode = format_encode,
+                                          .list_fields = avro_list_fields};

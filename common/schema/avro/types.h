@@ -157,6 +157,9 @@ bool avro_quoted_default(const struct avro_member *field, double *number);
 /* Whether the field has a default that is a value of its type. Decrements *steps, and is false once they run out. */
 bool avro_default_is_usable(const struct avro_member *field, int64_t *steps);
 
+/* fields.c: the format's `list_fields`. */
+void avro_list_fields(void *parsed, const struct message_indexes *indexes, struct buffer *out);
+
 /* repetition.c. Whether both complete definitions encode and resolve alike. */
 bool avro_repeats(const struct avro_type *first, const struct avro_type *second);
 

@@ -89,8 +89,13 @@ static enum status choose_message(const struct parsed_schema *schema, struct str
     }
     /* "Send again" passes the name that decoding reported, whatever the format. */
     if (name.size > 0 && !string_equal(name, schema->format->name(schema->parsed, indexes))) {
-        return schema_fail(problem, STATUS_INVALID, "the message %.*s cannot be chosen: the schema is %s, not PROTOBUF",
-                           STRING_ARGS(name), schema_type_name(schema->type));
+        const struct string own = schema->format->name(schema->parsed, indexes);
+        struct schema_problem key;
+
+        return schema_fail(problem, STATUS_INVALID, "%s is %.*s (%s) here, not %.*s",
+                           schema->id != SCHEMA_ID_NONE ? schema_key_describe(&schema->key, &key) : "the schema",
+                           STRING_ARGS(own.size > 0 ? own : STRING("a type without a name")),
+                           schema_type_name(schema->type), STRING_ARGS(name));
     }
     return STATUS_OK;
 }
@@ -159,6 +164,11 @@ void codec_forget_missing(struct codec *codec)
 void codec_set_topic(struct codec *codec, struct string topic)
 {
     topic_subjects_set_topic(&codec->subjects, topic);
+}
+
+bool codec_topic_has_subject(struct codec *codec, enum record_part part)
+{
+    return topic_subjects_has_schema(&codec->subjects, part);
 }
 
 /* An integer of eight bytes from 2^24 to 2^55 looks like a prefix and three bytes. */
@@ -294,6 +304,7 @@ static void decode_by_named(struct codec *codec, enum record_part which, const s
     decoded->id = schema->id;
     decoded->type = schema->type;
     decoded->missing = schema->missing;
+    decoded->lookup = schema->status;
     if (schema->rule_encodes) {
         schema_fail(&part->problem, STATUS_UNSUPPORTED, "the rule %s of %s has encrypted or transformed it",
                     schema->rule, schema_key_describe(&frame->key, &name));
@@ -572,4 +583,31 @@ enum status codec_encode(struct codec *codec, const struct encode_request *reque
                                 .header = request->in_header ? buffer_bytes(&part->header) : BYTES_NULL,
                                 .id = id};
     return status;
+}
+
+enum status codec_list_fields(struct codec *codec, const struct encode_request *request, struct arena *arena,
+                              struct schema_fields *fields, struct schema_problem *problem)
+{
+    const struct parsed_schema *schema = schema_cache_get(&codec->cache, &request->schema, request->part);
+    struct message_indexes indexes;
+    struct buffer listed = {0};
+
+    *problem = schema->problem;
+    const enum status status =
+        schema->status == STATUS_OK ? choose_message(schema, request->message, &indexes, problem) : schema->status;
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    schema->format->list_fields(schema->parsed, &indexes, &listed);
+    const size_t count = listed.size / sizeof(struct schema_field);
+    struct schema_field *items = arena_need(arena, count + 1, sizeof(*items));
+
+    memcpy(items, buffer_bytes(&listed).data, listed.size);
+    for (size_t i = 0; i < count; i++) {
+        items[i].name = arena_copy_string(arena, items[i].name);
+    }
+    buffer_deinit(&listed);
+    *fields = (struct schema_fields){items, count, .open = schema->type == SCHEMA_JSON};
+    return STATUS_OK;
 }

@@ -41,6 +41,7 @@ struct decoded {
     int32_t id;            /* SCHEMA_ID_NONE if the record names no schema, or an unknown GUID */
     enum schema_type type; /* SCHEMA_UNKNOWN if neither a schema nor a JSON payload was found */
     enum decoded_form form;
+    enum status lookup; /* with `missing`: the source's error */
     bool in_header; /* a header names the schema, not a prefix */
     bool missing;   /* the source did not supply the schema or one of its references: see codec_forget_missing */
     bool unverified; /* decoded with the given schema, which may differ from the one that the record names */
@@ -75,6 +76,8 @@ void codec_destroy(struct codec *codec);
 /* The topic of the records that follow; it is copied. An integer of eight bytes can look like a prefix and a payload,
  * and is taken for those only if the schema belongs to the topic (subjects.h). Without a topic, every schema does. */
 void codec_set_topic(struct codec *codec, struct string topic);
+/* Whether the subject TOPIC-key or TOPIC-value exists. The source is asked once. */
+bool codec_topic_has_subject(struct codec *codec, enum record_part part);
 /* The views in *decoded live until the next call for the same part. */
 void codec_decode(struct codec *codec, const struct record *record, enum record_part part, struct decoded *decoded);
 /* The same, with Debezium's times printed as the selection says. */
@@ -95,6 +98,11 @@ struct string codec_excerpt(struct codec *codec, const struct record *record, en
  * A codec keeps the version that it found for "latest". */
 MUST_USE enum status codec_encode(struct codec *codec, const struct encode_request *request, struct encoded *encoded,
                                   struct schema_problem *problem);
+
+/* The fields of the registered schema and message that `request` names, in `arena`, which must have no limit. The
+ * request needs no JSON. Errors as for codec_encode. */
+MUST_USE enum status codec_list_fields(struct codec *codec, const struct encode_request *request, struct arena *arena,
+                                       struct schema_fields *fields, struct schema_problem *problem);
 
 /* A codec asks its source only once for a schema that is missing, and stops asking after 256 of them for keys or for
  * values. After this call it asks again. */

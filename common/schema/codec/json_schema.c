@@ -488,8 +488,105 @@ static enum status json_schema_encode(void *parsed, const struct message_indexes
     return valid ? print_payload(value, out, problem) : STATUS_INVALID;
 }
 
+/* The types that a schema names. */
+struct named_types {
+    struct schema_field field;
+    size_t count; /* of different ones, other than null */
+};
+
+static void add_type(struct named_types *types, struct string name)
+{
+    const enum schema_field_kind kind = string_is(name, "string")    ? SCHEMA_FIELD_STRING
+                                        : string_is(name, "boolean") ? SCHEMA_FIELD_BOOLEAN
+                                        : string_is(name, "number") || string_is(name, "integer")
+                                            ? SCHEMA_FIELD_NUMBER
+                                            : SCHEMA_FIELD_NESTED;
+
+    if (string_is(name, "null")) {
+        types->field.nullable = true;
+    } else if (types->count == 0 || types->field.kind != kind) {
+        types->field.kind = types->count++ == 0 ? kind : SCHEMA_FIELD_ANY;
+    }
+}
+
+/* Calls `visit` for the schema, and for all that it refers to or is combined from. */
+static void visit_parts(struct schema_check *check, const struct json_value *schema,
+                        void (*visit)(struct schema_check *check, const struct json_value *schema, void *context),
+                        void *context)
+{
+    static const char *const combinations[] = {"allOf", "anyOf", "oneOf"};
+    const struct json_value *ref = member_of(check, schema, STRING("$ref"));
+    const struct json_value *root = check->root;
+
+    if (schema == NULL || check->depth == CHECK_DEPTH_MAX || --check->steps < 0) {
+        return;
+    }
+    check->depth++;
+    visit(check, schema, context);
+    for (size_t i = 0; i < ARRAY_COUNT(combinations); i++) {
+        const struct json_value *parts = member_of(check, schema, string_of(combinations[i]));
+
+        for (const struct json_value *part = elements_of(parts); part != NULL; part = part->next) {
+            visit_parts(check, part, visit, context);
+        }
+    }
+    if (ref != NULL && ref->kind == JSON_STRING) {
+        visit_parts(check, resolve_ref(check, ref->text), visit, context);
+    }
+    check->root = root;
+    check->depth--;
+}
+
+static void visit_type(struct schema_check *check, const struct json_value *schema, void *context)
+{
+    const struct json_value *type = member_of(check, schema, STRING("type"));
+
+    if (type != NULL && type->kind == JSON_STRING) {
+        add_type(context, type->text);
+    }
+    for (const struct json_value *item = elements_of(type); item != NULL; item = item->next) {
+        add_type(context, item->text);
+    }
+}
+
+static void visit_properties(struct schema_check *check, const struct json_value *schema, void *context)
+{
+    struct buffer *out = context;
+    const struct json_value *properties = member_of(check, schema, STRING("properties"));
+    const struct json_value *required = member_of(check, schema, STRING("required"));
+    const struct json_value *property =
+        properties != NULL && properties->kind == JSON_OBJECT ? properties->first : NULL;
+
+    for (; property != NULL && out->size < SCHEMA_OUTPUT_MAX; property = property->next) {
+        struct named_types types = {.field = {.name = property->name, .omissible = true}};
+
+        visit_parts(check, property, visit_type, &types);
+        for (const struct json_value *name = elements_of(required); name != NULL && --check->steps >= 0;
+             name = name->next) {
+            types.field.omissible = types.field.omissible && !string_equal(name->text, property->name);
+        }
+        buffer_append(out, &types.field, sizeof(types.field));
+    }
+}
+
+static void json_schema_list_fields(void *parsed, const struct message_indexes *indexes UNUSED, struct buffer *out)
+{
+    const struct json_schema *schema = parsed;
+    struct schema_check check = {
+        .schema = schema, .root = schema->documents[schema->count - 1].root, .steps = CHECK_STEPS_MAX};
+    struct named_types whole = {0};
+
+    visit_parts(&check, check.root, visit_type, &whole);
+    if (whole.field.kind == SCHEMA_FIELD_NESTED || whole.field.kind == SCHEMA_FIELD_ANY) {
+        visit_parts(&check, check.root, visit_properties, out);
+    } else {
+        buffer_append(out, &whole.field, sizeof(whole.field));
+    }
+}
+
 const struct schema_format JSON_SCHEMA_FORMAT = {.parse = json_schema_parse,
                                                  .destroy = json_schema_destroy,
                                                  .name = json_schema_name,
                                                  .decode = json_schema_decode,
-                                                 .encode = json_schema_encode};
+                                                 .encode = json_schema_encode,
+                                                 .list_fields = json_schema_list_fields};

@@ -211,6 +211,42 @@ static enum status encode_payload(void *parsed, const struct message_indexes *in
     return message != NULL ? protobuf_encode(parsed, message, value, out, problem) : no_such_message(problem);
 }
 
+static enum schema_field_kind protobuf_field_kind(const struct protobuf_field *field)
+{
+    static const enum schema_field_kind forms[] = {
+        [PROTOBUF_FORM_OBJECT] = SCHEMA_FIELD_NESTED,     [PROTOBUF_FORM_VALUE] = SCHEMA_FIELD_ANY,
+        [PROTOBUF_FORM_TIMESTAMP] = SCHEMA_FIELD_INSTANT, [PROTOBUF_FORM_DURATION] = SCHEMA_FIELD_WORD,
+        [PROTOBUF_FORM_DECIMAL] = SCHEMA_FIELD_NUMBER,    [PROTOBUF_FORM_ANY] = SCHEMA_FIELD_NESTED};
+
+    if (field->label == PROTOBUF_REPEATED || field->label == PROTOBUF_MAP) {
+        return SCHEMA_FIELD_NESTED;
+    }
+    if (field->message != NULL && field->message->form == PROTOBUF_FORM_WRAPPER) {
+        return field->message->fields->message == NULL ? protobuf_field_kind(field->message->fields)
+                                                       : SCHEMA_FIELD_NESTED;
+    }
+    if (field->message != NULL) {
+        return forms[field->message->form];
+    }
+    return field->type == PROTOBUF_STRING || field->type == PROTOBUF_BYTES ? SCHEMA_FIELD_STRING
+           : field->type == PROTOBUF_ENUM                                  ? SCHEMA_FIELD_WORD
+           : field->type == PROTOBUF_BOOL                                  ? SCHEMA_FIELD_BOOLEAN
+                                                                           : SCHEMA_FIELD_NUMBER;
+}
+
+static void list_message_fields(void *parsed, const struct message_indexes *indexes, struct buffer *out)
+{
+    const struct protobuf_message *message = message_at(parsed, indexes);
+
+    for (size_t i = 0; message != NULL && i < message->field_count; i++) {
+        const struct protobuf_field *field = &message->fields[i];
+        const struct schema_field listed = {field->name, protobuf_field_kind(field),
+                                            .omissible = field->label != PROTOBUF_REQUIRED};
+
+        buffer_append(out, &listed, sizeof(listed));
+    }
+}
+
 const struct schema_format PROTOBUF_FORMAT = {
     .parse = parse_schema,
     .destroy = destroy_schema,
@@ -218,4 +254,5 @@ const struct schema_format PROTOBUF_FORMAT = {
     .name = message_name,
     .decode = decode_payload,
     .encode = encode_payload,
+    .list_fields = list_message_fields,
 };

@@ -214,9 +214,16 @@ static void check_lines(struct bytes input)
                                             .key_delimiter = (choice & 2) != 0 ? STRING(":") : STRING_NULL,
                                             .empty_is_null = (choice & 4) != 0,
                                             .json = (choice & 8) != 0};
+    static const struct schema_field fields[] = {{{"n", 1}, SCHEMA_FIELD_NUMBER}, {{"t", 1}, SCHEMA_FIELD_INSTANT},
+                                                 {{"j", 1}, SCHEMA_FIELD_NESTED}, {{"a", 1}, SCHEMA_FIELD_ANY}};
+    const struct schema_fields schema = {fields, ARRAY_COUNT(fields), .open = true};
+    const struct key_fields key = {{STRING("n")}, (choice & 32) != 0 ? 1 : 0};
+    const struct csv_options csv = {&schema, &key, .decimal_comma = (choice & 64) != 0};
     struct buffer whole;
     struct buffer cut;
 
+    options.csv = (choice & 16) != 0 ? &csv : NULL;
+    options.key_fields = key.count > 0 ? &key : NULL;
     buffer_init(&whole);
     buffer_init(&cut);
     count_records(input, &options, SIZE_MAX, &whole);
