@@ -180,7 +180,7 @@ foreach(folder
         cli/text cli/client cli/reassignment cli/cluster cli/consume cli/dev cli/group cli/produce cli/tools cli/topic
         cli/mirror
         cli/progress cli/spool cli/schemas
-        cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/registry cli/setup cli
+        cli/transaction cli/server cli/access cli/diagnose cli/bench cli/queue cli/registry cli/copy cli/setup cli
         tests/bench tests/hostile)
     add_subdirectory(${folder})
 endforeach()

@@ -2,6 +2,6 @@
 millrace_library(cli
     SOURCES commands.c
     LINK cli_access cli_cluster cli_consume cli_dev cli_group cli_produce cli_tools cli_topic cli_transaction
-        cli_mirror cli_registry
+        cli_copy cli_mirror cli_registry
         cli_bench cli_diagnose cli_queue cli_server cli_setup cli_client)
 millrace_program(millrace SOURCES main.c LINK cli)

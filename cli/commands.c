@@ -8,6 +8,7 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/consume/consume_commands.h"
 #include "cli/consume/consume_options.h"
+#include "cli/copy/copy_commands.h"
 #include "cli/dev/dev_commands.h"
 #include "cli/dev/dev_options.h"
 #include "cli/diagnose/diagnose_commands.h"
@@ -521,6 +522,11 @@ const struct command command_table[] = {
      "The topic itself does not change. topic describe lists its removals and backups, and how long they stay.\n"
      "The new topic has the same settings, but unlimited retention. The command waits for the download.",
      topic_restore_options, topic_restore_examples, topic_restore_command},
+    {"topic copy", "SOURCE TARGET", 2, 2, "Copy the records of a topic to another one",
+     "Creates TARGET with the source's settings and schemas. Records keep their keys, headers and timestamps, and\n"
+     "those of a key keep their order. Aborted records are left out. Repeat the command on the same machine to resume\n"
+     "an interrupted copy, or to copy the records that are new.",
+     topic_copy_options, topic_copy_examples, topic_copy_command},
     {"topic grow", "NAME", 1, 1, "Add partitions to a topic",
      "The groups and queues that read the topic start at the beginning of the new partitions.\n"
      "Keys move to other partitions, so a compacted topic and an ordered queue need a confirmation.",

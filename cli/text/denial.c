@@ -29,6 +29,7 @@ static const struct need {
     {"Delete", "topic delete", TOPIC, NO_ARGUMENT},
     {"Create,Delete", "topic undelete", TOPIC, 0},
     {"Read", "topic restore", TOPIC, 0},
+    {"Read,DescribeConfigs,Create,Write", "topic copy", TOPIC, NO_ARGUMENT},
     {"Delete", "topic trim", TOPIC, 0},
     {"Alter", "topic grow", TOPIC, 0},
     {"AlterConfigs", "topic set", TOPIC, 0},

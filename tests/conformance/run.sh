@@ -4,7 +4,7 @@
 #
 #   tests/conformance/run.sh [PART...]    schemas roundtrip tools traps changes groups group_tools group_kills
 #                                         transactions drills replicas replica_tools commands group_commands health
-#                                         store_backups registry sso
+#                                         store_backups registry sso topic_copy
 #                                         topic_undelete record_commands validation apps mirrors logins queues oauth
 #                                         secure acl_commands principals access tokens quotas audit https http_api
 #                                         http_api_access http_api_schema upgrade serializers quorum restores

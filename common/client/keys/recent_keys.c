@@ -278,6 +278,15 @@ static const char *followed_partitioner(const struct recent_keys *keys)
     return followed ? PARTITIONER_NAMES[best] : NULL;
 }
 
+enum partitioner recent_keys_partitioner(const struct recent_keys *keys)
+{
+    if (keys->partition_count == 1 || (keys->count == 0 && !keys->stopped)) {
+        return PARTITIONER_RANDOM;
+    }
+    return keys->count > 0 && is_most_of_sample(keys, keys->fits[best_partitioner(keys)]) ? best_partitioner(keys)
+                                                                                         : PARTITIONERS;
+}
+
 int32_t recent_keys_place(const struct recent_keys *keys, struct bytes key, int32_t partition_count)
 {
     if (followed_partitioner(keys) != NULL) {

@@ -22,6 +22,9 @@ bool recent_keys_are_unknown(const struct recent_keys *keys);
 bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key, char warning[KEY_WARNING_SIZE]);
 bool recent_keys_placed_unlike(const struct recent_keys *keys, struct bytes key, int32_t partition, bool named,
                                char warning[KEY_WARNING_SIZE]);
+/* The partitioner that most keys follow; for fewer than three keys, one that all of them follow. PARTITIONER_RANDOM if
+ * the topic has no keys or only one partition, and PARTITIONERS if its keys follow none or are unknown. */
+enum partitioner recent_keys_partitioner(const struct recent_keys *keys);
 /* The partition for a key that is not empty: by the partitioner that most keys follow; without one, where the sample
  * has the key; otherwise by Java's partitioner. `partition_count` is at least that of the sample. */
 int32_t recent_keys_place(const struct recent_keys *keys, struct bytes key, int32_t partition_count);

@@ -6,6 +6,7 @@ millrace_test(test_cli
     LINK cli)
 target_link_options(test_cli PRIVATE LINKER:--wrap=clock_gettime)
 millrace_test(test_cli_access SOURCES test_access.c LINK cli)
+millrace_test(test_cli_copy SOURCES test_copy.c LINK cli_copy)
 millrace_test(test_cli_csv SOURCES text/test_csv.c LINK cli_text)
 millrace_test(test_cli_profiles SOURCES test_profiles.c LINK cli)
 millrace_test(test_cli_progress SOURCES test_progress.c LINK cli)
