@@ -223,9 +223,9 @@ async function unusualKeys(tab, cluster) {
     );
     tab.expected = /status of 409/;
     await tab.go("topics/members");
-    const warned = async (Key, warning) => {
+    const warned = async (Key, warning, more) => {
         await tab.press("Produce");
-        await tab.fill({ Key });
+        await tab.fill({ ...more, Key });
         await tab.look(NARROW, "dark");
         await tab.page.keyboard.press("Enter");
         await tab.see(warning, tab.dialog);
@@ -233,10 +233,13 @@ async function unusualKeys(tab, cluster) {
         assert.ok(y + height < NARROW.height);
         await tab.screenshot("results-unusual-key-revealed");
     };
-    await warned("foobar", "follow the partitioner consistent_random");
+    await warned("foobar", "follow the partitioner consistent_random", { Partitioner: "murmur2_random" });
     await tab.inspect("results-unusual-key");
     await tab.submit("Produce", { Partitioner: "consistent_random" });
     assert.equal(await cluster.run("consume members -e -k foobar -f %p"), "5");
+    await tab.press("Produce");
+    await tab.submit("Produce", { Key: "foobar" });
+    assert.equal(await cluster.run("consume members -e -k foobar -f %p"), "55");
     await warned('"foobar"', "instead of plain text");
     await tab.submit("Produce anyway");
     assert.equal(await cluster.run('consume members -e -k "foobar" -f x'), "x");

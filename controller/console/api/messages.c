@@ -41,7 +41,6 @@ struct reading {
     struct log_ends *ends;             /* likewise */
     size_t count;
     size_t bytes_max; /* the caller's max_bytes */
-    int64_t until;
     int64_t begun_ms; /* of the scan */
     bool read_committed;
     bool by_key; /* the exact key has left out partitions */
@@ -68,7 +67,8 @@ static void read_options(struct reading *reading)
     if (options->limit > PAGE_BYTES_MAX / reading->bytes_max) {
         options->limit = PAGE_BYTES_MAX / reading->bytes_max;
     }
-    reading->until = query_integer(request, "until", (struct bounds){0, INT64_MAX, UNKNOWN});
+    options->range.until_ms = query_integer(request, "until", (struct bounds){0, INT64_MAX, UNKNOWN});
+    options->range.has_until = options->range.until_ms != UNKNOWN;
     reading->read_committed = query_word(request, "isolation", isolations) == 1;
     options->keep_aborted = !reading->read_committed;
     decoding_init(&reading->decoding, request);
@@ -162,16 +162,6 @@ static void find_bounds(struct reading *reading)
         *(committed ? &ends->stable : &ends->high_watermark) = ends->tail;
         reading->partitions[i].start = reading->offsets[i].start;
     }
-    if (reading->until == UNKNOWN) {
-        return;
-    }
-    ask_offsets(reading,
-                (struct offsets_options){.by_time = true, .time_ms = reading->until, .read_committed = committed});
-    for (size_t i = 0; i < reading->count; i++) {
-        if (reading->offsets[i].at_time >= 0 && reading->offsets[i].at_time < reading->partitions[i].end) {
-            reading->partitions[i].end = reading->offsets[i].at_time;
-        }
-    }
 }
 
 static bool find_positions(struct reading *reading)
@@ -185,6 +175,7 @@ static bool find_positions(struct reading *reading)
     struct string marks = cursor;
 
     reading->options.backward = origin == FROM_NEWEST;
+    reading->options.range.since_ms = cursor.size == 0 && time >= 0 ? time : scan_since_read(&marks);
     reading->options.pace = scan_pace_read(&marks);
     if (cursor.size > 0 && !scan_cursor_read(marks, reading->partitions, reading->count, &reading->options.backward)) {
         return request_invalid(request, "cursor is not one of this topic and choice of partitions.");
@@ -337,6 +328,7 @@ static void member_cursor(const struct reading *reading, const char *name, bool 
     struct buffer text;
 
     buffer_init(&text);
+    scan_since_write(reading->options.range.since_ms, &text);
     scan_cursor_write(reading->partitions, reading->count, backward, &text);
     scan_pace_write(pace, &text);
     json_member_string(reading->request->json, name, (struct string){(const char *)text.data, text.size});
@@ -353,7 +345,7 @@ static void member_open_transactions(const struct reading *reading)
         const struct scan_partition *partition = &reading->partitions[i];
         const struct log_ends *ends = &reading->ends[i];
 
-        if (partition->error == ERROR_NONE && partition->end == ends->tail && ends->tail < ends->high_watermark) {
+        if (partition->error == ERROR_NONE && ends->tail < ends->high_watermark) {
             json_begin_object(json);
             json_member_number(json, "partition", partition->index);
             json_member_number(json, "withheld_records", ends->high_watermark - ends->tail);
@@ -374,6 +366,26 @@ static void member_key_partitions(const struct reading *reading)
             json_number(json, reading->partitions[i].index);
         }
         json_end_array(json);
+    }
+}
+
+/* The time index finds the first record from a time on, which may be later than the range. */
+static void forget_finds_after_range(const struct reading *reading, struct partition_offsets *rows, size_t count)
+{
+    const struct scan_range *range = &reading->options.range;
+
+    if (!range->has_until) {
+        return;
+    }
+    struct partition_offsets *late = arena_need(reading->request->arena, count, sizeof(*late));
+    const struct offsets_options options = {.by_time = true, .time_ms = range->until_ms, .timeout_ms = CALL_TIMEOUT_MS};
+
+    for (size_t i = 0; i < count; i++) {
+        late[i] = (struct partition_offsets){.topic = rows[i].topic, .partition = rows[i].partition};
+    }
+    link_offsets(reading->request->link, options, late, count);
+    for (size_t i = 0; i < count; i++) {
+        rows[i].at_time = rows[i].at_time == late[i].at_time ? UNKNOWN : rows[i].at_time;
     }
 }
 
@@ -398,6 +410,7 @@ static void member_hidden_newer(const struct reading *reading)
     }
     if (count > 0) {
         link_offsets(request->link, options, rows, count);
+        forget_finds_after_range(reading, rows, count);
     }
     json_name(request->json, "hidden_newer");
     json_begin_array(request->json);

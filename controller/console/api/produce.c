@@ -16,6 +16,14 @@
 
 #define PRODUCE_VERSION 12
 #define HEADERS_MAX 1000
+#define KEY_SAMPLE_WAIT_MS 5000
+
+/* What the query says about the record's partition. */
+struct placement {
+    enum partitioner partitioner; /* Java's, unless one is given */
+    bool has_partitioner;
+    bool checks_key;
+};
 
 static struct bytes read_data(struct request *request, const struct json_value *value, const char *name, bool base64)
 {
@@ -102,23 +110,48 @@ static void key_sample_offsets(void *context, struct offsets_options options, st
     link_offsets(((struct request *)context)->link, options, rows, count);
 }
 
-/* Fails the request if the key is unlike the topic's recent keys, as far as the caller may read them now. */
-static bool check_key(struct request *request, const struct topic_image *topic, struct bytes key, int32_t partition,
-                      bool named)
+/* NULL if the caller may not read the topic. The sample is a fetch, so a caller over its quota waits for it: to go on
+ * without it could put the key into another partition than its earlier records. */
+static struct recent_keys *read_recent_keys(struct request *request, const struct topic_image *topic)
 {
     const struct kafka_runner runner = {key_sample_call, key_sample_offsets, request};
+
+    if (!acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, request->name)) {
+        return NULL;
+    }
+    if (!request_await_quota(request, API_FETCH, clock_now_ms() + KEY_SAMPLE_WAIT_MS)) {
+        (void)request_check(request, ERROR_THROTTLING_QUOTA_EXCEEDED,
+                            STRING("Not sent: the fetch quota does not allow reading the topic's recent keys now. "
+                                   "Try again, or name a partition or a partitioner."));
+        return NULL;
+    }
+    return recent_keys_read(&runner, request->name, topic_image_partition_count(topic));
+}
+
+/* The record's partition, which is `given` unless that is UNKNOWN. It means nothing if the request has failed. */
+static int32_t place_record(struct request *request, const struct topic_image *topic, const struct placement *asked,
+                            struct bytes key, int64_t given)
+{
+    const int32_t count = topic_image_partition_count(topic);
+    const bool follows = key.size > 0 && given == UNKNOWN && !asked->has_partitioner && count > 1;
+    const bool checks = key.size > 0 && asked->checks_key;
+    struct recent_keys *keys = follows || (checks && request_await_quota(request, API_FETCH, clock_now_ms()))
+                                   ? read_recent_keys(request, topic)
+                                   : NULL;
+    int32_t partition = (int32_t)given;
     char warning[KEY_WARNING_SIZE];
 
-    if (key.size == 0 || !acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, request->name) ||
-        !request_await_quota(request, API_FETCH, clock_now_ms())) {
-        return true;
+    if (given == UNKNOWN) {
+        partition = follows && keys != NULL ? recent_keys_place(keys, key, count)
+                                            : choose_partition(topic, asked->partitioner, key);
     }
-    struct recent_keys *keys = recent_keys_read(&runner, request->name, topic_image_partition_count(topic));
-    const bool unlike = recent_keys_encoded_unlike(keys, key, warning) ||
-                        recent_keys_placed_unlike(keys, key, partition, named, warning);
-
+    if (checks && keys != NULL &&
+        (recent_keys_encoded_unlike(keys, key, warning) ||
+         recent_keys_placed_unlike(keys, key, partition, given != UNKNOWN, warning))) {
+        (void)request_fail(request, 409, "UNUSUAL_KEY", "Not sent: %s.", warning);
+    }
     memory_free(keys);
-    return !unlike || request_fail(request, 409, "UNUSUAL_KEY", "Not sent: %s.", warning);
+    return partition;
 }
 
 /* NULL if the request has failed. `queue` is that of a dead letter which the batch replaces, or null. */
@@ -206,8 +239,10 @@ void produce_message(struct request *request)
 void produce_in_place_of(struct request *request, const struct record *letter)
 {
     static const char *const truths[] = {"false", "true", NULL};
-    const bool checks_key = query_word(request, "check_key", truths) == 1;
-    const enum partitioner partitioner = (enum partitioner)query_word(request, "partitioner", PARTITIONER_NAMES);
+    const struct placement placement = {
+        .partitioner = (enum partitioner)query_word(request, "partitioner", PARTITIONER_NAMES),
+        .has_partitioner = query_text(request, "partitioner", SIZE_MAX, OPTIONAL).size > 0,
+        .checks_key = query_word(request, "check_key", truths) == 1};
     struct record_draft draft = read_draft(request);
     int64_t given = body_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}, OPTIONAL);
     const struct topic_image *topic = request_topic(request, request->name, ACL_WRITE);
@@ -219,16 +254,16 @@ void produce_in_place_of(struct request *request, const struct record *letter)
         !(letter != NULL ? encode_over(request, letter, &draft, &given) : request_encode(request, &draft))) {
         return;
     }
-    const int32_t index = given != UNKNOWN ? (int32_t)given : choose_partition(topic, partitioner, draft.key);
-
     batch_builder_init(&builder, &options);
     if (given >= topic_image_partition_count(topic)) {
         (void)request_check(request, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
     } else if (batch_builder_append(&builder, &draft) != STATUS_OK) {
         (void)request_check(request, ERROR_MESSAGE_TOO_LARGE, STRING_NULL);
-    } else if (!checks_key || check_key(request, topic, draft.key, index, given != UNKNOWN)) {
-        result = send_batch(request, index, batch_builder_finish(&builder),
-                            letter != NULL ? dead_letter_header(letter, DEAD_LETTER_HEADER_GROUP) : STRING_NULL);
+    } else {
+        const int32_t index = place_record(request, topic, &placement, draft.key, given);
+        const struct string queue = letter != NULL ? dead_letter_header(letter, DEAD_LETTER_HEADER_GROUP) : STRING_NULL;
+
+        result = request->failed ? NULL : send_batch(request, index, batch_builder_finish(&builder), queue);
     }
     batch_builder_deinit(&builder);
     if (result != NULL) {

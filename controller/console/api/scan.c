@@ -259,13 +259,21 @@ static struct scan_message *message_copy(const struct scan *scan, struct batch_f
     return message;
 }
 
-/* Takes each record's timestamp in the order of their offsets. */
+static bool is_in_range(const struct scan *scan, int64_t timestamp)
+{
+    const struct scan_range *range = &scan->options.range;
+
+    return (range->since_ms == 0 || timestamp >= range->since_ms) && (!range->has_until || timestamp < range->until_ms);
+}
+
+/* Takes each record's timestamp in the order of their offsets. A record outside the range is not shown, so it does not
+ * date those after it. */
 static int64_t next_rank(struct scan *scan, int64_t timestamp)
 {
     if (!scan->options.backward) {
         return timestamp;
     }
-    if (timestamp > scan->window.latest && timestamp < scan->options.future_ms) {
+    if (timestamp > scan->window.latest && timestamp < scan->options.future_ms && is_in_range(scan, timestamp)) {
         scan->window.latest = timestamp;
     }
     return ~(timestamp > scan->window.latest ? timestamp : scan->window.latest);
@@ -344,7 +352,9 @@ static bool chunk_search(struct scan *scan)
                       scan->options.search(scan->options.context, chunk->records, chunk->count, chunk->verdicts);
 
     for (size_t i = 0; i < chunk->count && !scan->current->closed; i++) {
-        take(scan, chunk->facts[i], &chunk->records[i], chunk->verdicts[i]);
+        const struct record *record = &chunk->records[i];
+
+        take(scan, chunk->facts[i], record, is_in_range(scan, record->timestamp) ? chunk->verdicts[i] : SEARCH_MISS);
     }
     chunk->count = 0;
     buffer_clear(&chunk->data);
@@ -376,6 +386,9 @@ static enum consumer_verdict on_record(void *context, const struct batch_header 
 
     if (scan->window.open && record->offset < scan->window.low) {
         (void)next_rank(scan, record->timestamp);
+    } else if (!is_in_range(scan, record->timestamp) && (scan->chunk == NULL || scan->chunk->count == 0)) {
+        /* It needs no search. It still joins a chunk that has records, because they are taken in order. */
+        take(scan, facts, record, SEARCH_MISS);
     } else if (scan->chunk != NULL) {
         more = chunk_add(scan, facts, record);
     } else {
@@ -489,6 +502,35 @@ struct scan_pace scan_pace_read(struct string *text)
     }
     text->size = (size_t)(first - text->data);
     return (struct scan_pace){numbers[0], numbers[1]};
+}
+
+void scan_since_write(int64_t since_ms, struct buffer *out)
+{
+    if (since_ms > 0) {
+        buffer_append_format(out, "t%" PRId64, since_ms);
+    }
+}
+
+int64_t scan_since_read(struct string *text)
+{
+    int64_t since_ms = 0;
+    size_t end = 1;
+
+    if (!string_starts_with(*text, STRING("t"))) {
+        return 0;
+    }
+    for (; end < text->size && text->data[end] >= '0' && text->data[end] <= '9'; end++) {
+        const int digit = text->data[end] - '0';
+
+        if (since_ms > (INT64_MAX - digit) / 10) {
+            return 0;
+        }
+        since_ms = since_ms * 10 + digit;
+    }
+    if (since_ms > 0) {
+        *text = (struct string){text->data + end, text->size - end};
+    }
+    return since_ms;
 }
 
 bool scan_cursor_read(struct string text, struct scan_partition *partitions, size_t count, bool *backward)

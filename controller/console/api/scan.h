@@ -20,6 +20,13 @@ struct scan_pace {
     int64_t window; /* the most offsets in a partition's first window; 0: no limit */
 };
 
+/* Producers set timestamps, so a record of the range can be at any offset. */
+struct scan_range {
+    int64_t since_ms; /* 0: no bound, so that records without a timestamp are in the range too */
+    int64_t until_ms; /* exclusive */
+    bool has_until;
+};
+
 struct scan_options {
     /* Gives each of many records a verdict. If it returns false, the scan_feed that called it ends soon. NULL: every
      * record matches. */
@@ -31,6 +38,7 @@ struct scan_options {
     bool backward;
     bool keep_aborted; /* as in struct consumer_limits */
     struct scan_pace pace;
+    struct scan_range range; /* no record outside it matches */
 };
 
 struct scan_counts {
@@ -125,5 +133,9 @@ bool scan_cursor_read(struct string text, struct scan_partition *partitions, siz
 /* A cursor may end with _TURN_WINDOW. Reading removes that from `text` if it is well-formed. */
 void scan_pace_write(struct scan_pace pace, struct buffer *out);
 struct scan_pace scan_pace_read(struct string *text);
+/* A cursor replaces the parameter that began the range, so it may begin with 't' and `since_ms`. Reading removes that
+ * from `text`, and returns 0 if it is absent or malformed. */
+void scan_since_write(int64_t since_ms, struct buffer *out);
+int64_t scan_since_read(struct string *text);
 
 #endif

@@ -190,7 +190,7 @@ def reads_name_an_open_transaction(world):
         page = world.api.get('/topics/withheld/messages', isolation=isolation)
         expect(f'open transactions with {isolation}', expected, page['open_transactions'])
     expect('the marks', [None, 'open', None], [message['transaction'] for message in page['items']])
-    expect('open transactions after the end time', [], world.api.get(
+    expect('open transactions, whose records may precede the end time', withheld, world.api.get(
         '/topics/withheld/messages', isolation='read_committed', until=1)['open_transactions'])
 
 

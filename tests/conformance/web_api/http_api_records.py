@@ -155,6 +155,36 @@ def an_exact_key_and_an_end_time_narrow_a_search(world):
     expect('between two times', ([6, 7], None), found(until=3001, time=2000, **{'from': 'time'}))
 
 
+def a_time_range_selects_each_record_by_its_timestamp(world):
+    """Four producers with different clocks take turns."""
+    times = [1000 * (1, 4, 2, 3)[n % 4] + n for n in range(200)]
+    create(world.api, 'skewed', partitions=3, settings={'retention.ms': '-1'})
+    world.run('produce', 'skewed', '--json', input=''.join(
+        json.dumps({'key': f'k{n}', 'value': 'x', 'timestamp': time}) + '\n' for n, time in enumerate(times)))
+    for more in ({'limit': 500}, {'limit': 7}, {'limit': 7, 'value': 'x'}):
+        for since, query in ((2050, {'from': 'time', 'time': 2050}), (0, {'from': 'oldest'}), (0, {'from': 'newest'})):
+            found, page = [], None
+            while page is None or page['stopped'] != 'end':
+                start = {'cursor': page['cursor']} if page else query
+                page = world.api.get('/topics/skewed/messages', until=3103, **start, **more)
+                found += [item['timestamp'] for item in page['items']]
+            expect(f'with {query} and {more}', sorted(time for time in times if since <= time < 3103), sorted(found))
+
+
+def a_key_is_placed_like_the_recent_keys(world):
+    def partition(named=None, **query):
+        body = {'key': 'foobar'} | ({} if named is None else {'partition': named})
+        return world.api.must('POST', '/topics/placed/messages', body, **query)['partition']
+
+    create(world.api, 'placed', partitions=12)
+    expect('in an empty topic', 6, partition())
+    world.run('produce', 'placed', '-K', ':', '-X', 'partitioner=consistent_random',
+              input=''.join(f'member-{n}:x\n' for n in range(120)))
+    expect('after keys of librdkafka', (5, 5), (partition(), partition(check_key='true')))
+    expect('by a named partitioner', 6, partition(partitioner='murmur2_random'))
+    expect('in a named partition', 3, partition(3))
+
+
 def a_repeated_parameter_loses_no_value(world):
     api = world.api
     create(api, 'twice', b'{"a": 1, "b": 1}', b'{"a": 2, "b": 2}', b'{"a": 3, "b": 2}')
@@ -176,6 +206,8 @@ def a_search_names_a_partition_that_old_records_hide(world):
     for query in ({}, {'value': 'x'}, {'exact_key': 'foobar'}):
         page = world.api.get('/topics/buried/messages', limit=1, **query)
         expect(f'with {query}', [{'partition': 6, 'offset': 0}], page['hidden_newer'])
+    page = world.api.get('/topics/buried/messages', limit=1, until=3000)
+    expect('before the time of the hidden record', [], page['hidden_newer'])
 
 
 def a_topic_is_emptied(world):
@@ -234,5 +266,6 @@ def schemas_come_from_a_registry(world_class):
 
 
 TESTS = (schemas_come_from_their_topic, json_is_encoded, an_exact_key_and_an_end_time_narrow_a_search,
+         a_time_range_selects_each_record_by_its_timestamp, a_key_is_placed_like_the_recent_keys,
          records_keep_their_meaning, a_repeated_parameter_loses_no_value,
          a_search_names_a_partition_that_old_records_hide, a_topic_is_emptied)

@@ -24,6 +24,7 @@ struct world {
     int64_t last[PARTITIONS]; /* the offset of the last match that was returned */
     int64_t last_time;
     int matches_left;
+    struct scan_range range;
 };
 
 static int below(struct world *world, int bound)
@@ -50,6 +51,23 @@ static void world_init(struct world *world, uint64_t seed, bool backward, bool o
             world->times[p][offset] = time;
             world->contents[p][offset] = below(world, 5) == 0 ? ABSENT : present;
             world->matches_left += world->contents[p][offset] == MATCH ? 1 : 0;
+        }
+    }
+}
+
+static bool is_in_range(const struct world *world, int64_t time)
+{
+    return time >= world->range.since_ms && (!world->range.has_until || time < world->range.until_ms);
+}
+
+static void world_choose_range(struct world *world)
+{
+    world->range.since_ms = below(world, 25);
+    world->range.until_ms = below(world, 60);
+    world->range.has_until = below(world, 4) != 0;
+    for (int p = 0; p < PARTITIONS; p++) {
+        for (int offset = 0; offset < OFFSETS; offset++) {
+            world->matches_left -= world->contents[p][offset] == MATCH && !is_in_range(world, world->times[p][offset]);
         }
     }
 }
@@ -97,7 +115,8 @@ static int64_t read_page(struct world *world, bool backward, bool ordered)
                                          .limit = 1 + (size_t)below(world, 12),
                                          .bytes_max = 4,
                                          .future_ms = 40,
-                                         .backward = backward};
+                                         .backward = backward,
+                                         .range = world->range};
     const struct scan_partition *partition;
     struct scan scan;
     int64_t remaining = 0;
@@ -116,6 +135,7 @@ static int64_t read_page(struct world *world, bool backward, bool ordered)
         const int32_t index = scan.messages[i]->partition->index;
 
         assert_int_equal(world->contents[index][record->offset], MATCH);
+        assert_true(is_in_range(world, record->timestamp));
         assert_true(backward ? record->offset < world->last[index] : record->offset > world->last[index]);
         assert_true(!ordered ||
                     (backward ? record->timestamp <= world->last_time : record->timestamp >= world->last_time));
@@ -135,12 +155,15 @@ static int64_t read_page(struct world *world, bool backward, bool ordered)
 static void every_match_comes_once(void **state)
 {
     (void)state;
-    for (uint64_t seed = 0; seed < 1000; seed++) {
+    for (uint64_t seed = 0; seed < 2000; seed++) {
         const bool backward = (seed & 1) != 0;
         const bool ordered = (seed & 2) != 0;
         struct world world;
 
         world_init(&world, seed, backward, ordered);
+        if ((seed & 4) != 0) {
+            world_choose_range(&world);
+        }
         for (int pages = 0; read_page(&world, backward, ordered) > 0; pages++) {
             assert_true(pages < 10000);
         }
@@ -281,6 +304,21 @@ static void a_pace_is_taken_off_its_cursor(void **state)
     assert_true(string_is(text, "b1_0_9223372036854775808"));
 }
 
+static void a_start_time_is_taken_off_its_cursor(void **state)
+{
+    static const char *const without[] = {"", "f1.2", "t", "tf1", "t-1f1", "t9223372036854775808f1"};
+    struct string text = STRING("t1500f1.2_1_0");
+
+    (void)state;
+    assert_int_equal(scan_since_read(&text), 1500);
+    assert_true(string_is(text, "f1.2_1_0"));
+    for (size_t i = 0; i < ARRAY_COUNT(without); i++) {
+        text = string_of(without[i]);
+        assert_int_equal(scan_since_read(&text), 0);
+        assert_true(string_is(text, without[i]));
+    }
+}
+
 static void cursors_are_checked(void **state)
 {
     static const char *const wrong[] = {"", "1", "x1", "f1.2.3.4", "f-1", "f1 ", "f9223372036854775807"};
@@ -303,7 +341,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_match_comes_once), cmocka_unit_test(the_shortest_scans_advance_every_partition),
         cmocka_unit_test(a_large_batch_is_searched_in_chunks), cmocka_unit_test(a_stray_timestamp_hides_no_partition),
-        cmocka_unit_test(a_pace_is_taken_off_its_cursor), cmocka_unit_test(cursors_are_checked)};
+        cmocka_unit_test(a_pace_is_taken_off_its_cursor), cmocka_unit_test(cursors_are_checked),
+        cmocka_unit_test(a_start_time_is_taken_off_its_cursor)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,6 +23,7 @@ import { readPage } from "./read";
 export type SendQuery = Input<"post", "/topics/{topic}/messages">["query"];
 
 const PARTITIONERS = {
+    recent: "Like the topic's recent keys",
     murmur2_random: "murmur2_random (Java)",
     consistent_random: "consistent_random (librdkafka)",
     fnv1a_random: "fnv1a_random (Sarama)",
@@ -90,7 +91,7 @@ export function MessageForm({ title, verb, partitions, onSend, onClose, children
     const [encoding, setEncoding] = useState<Encoding>(original ? "escaped" : "utf8");
     const [tombstone, setTombstone] = useState(original?.value === null);
     const [drafts] = useState(() => ({ key: partDraft(origin, "key"), value: partDraft(origin, "value") }));
-    const [partitioner, setPartitioner] = useState<keyof typeof PARTITIONERS>("murmur2_random");
+    const [partitioner, setPartitioner] = useState<keyof typeof PARTITIONERS>("recent");
     // Submitting again accepts the warnings that are shown. Any edit withdraws them.
     const [warnings, setWarnings] = useState<{ json?: string; key?: string }>({});
     const produce = async (value: FormValue) => {
@@ -105,7 +106,10 @@ export function MessageForm({ title, verb, partitions, onSend, onClose, children
             return undefined;
         }
         try {
-            return await onSend(body, { partitioner, check_key: !warnings.key && !keepsPlace(body, origin) });
+            return await onSend(body, {
+                partitioner: partitioner === "recent" ? undefined : partitioner,
+                check_key: !warnings.key && !keepsPlace(body, origin),
+            });
         } catch (error) {
             if (!(error instanceof ApiError && error.code === "UNUSUAL_KEY")) throw error;
             setWarnings({ ...warnings, key: error.message });
