@@ -163,7 +163,7 @@ static void print_steps(struct cli *cli, const struct describe_quorum_response_b
     struct table table;
     char time[DURATION_TEXT_MAX];
 
-    table_init(&table, with_progress ? "TOPIC PARTITION> FROM TO SIZE> COPIED> LEFT> REASON"
+    table_init(&table, with_progress ? "TOPIC PARTITION> FROM TO SIZE> REPLICATED> LEFT> REASON"
                                      : "TOPIC PARTITION> FROM TO SIZE> REASON");
     for (int32_t i = 0; i < balancer->steps_count; i++) {
         const struct describe_quorum_response_balancer_steps *step = &balancer->steps[i];

@@ -386,7 +386,7 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
     struct reassignment_progress *progress = reassignments_measure(cli, cluster, body, &count);
     struct table table;
 
-    cli_rows_begin(cli, "moves", "TOPIC PARTITION> REPLICAS JOINING LEAVING COPIED>", &table);
+    cli_rows_begin(cli, "moves", "TOPIC PARTITION> REPLICAS JOINING LEAVING REPLICATED>", &table);
     status_rows(cli, &table, body, progress);
     cli_rows_end(cli, &table, cli->json || count > 0);
     if (!cli->json && count == 0) {

@@ -4,6 +4,7 @@
 #include "cli/client/offsets.h"
 #include "cli/client/share_groups.h"
 #include "cli/group/group_commands.h"
+#include "cli/group/seek_effect.h"
 #include "cli/group/seek_undo.h"
 #include "cli/text/position.h"
 #include "cli/text/zone.h"
@@ -13,12 +14,10 @@
 #include "wire/offset_commit.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 /* With names of topics. */
 #define COMMIT_VERSION 9
-#define LOSS_TEXT_SIZE 128
 /* An offset from here on is probably meant as a time: September 2001 in milliseconds. */
 #define TIME_LIKE_MIN 1000000000000
 
@@ -179,23 +178,14 @@ static void seek_count_unfinished(struct seek *seek, const struct seek_topic *to
     memory_free(rows);
 }
 
-/* What the seek drops in all partitions, as the object of a sentence. */
-static void seek_describe_loss(const struct seek *seek, char text[LOSS_TEXT_SIZE])
+static void seek_describe_effect(const struct seek *seek, char text[SEEK_EFFECT_TEXT_SIZE])
 {
-    const char *kind = seek->share ? "unfinished" : "unread";
-    size_t unknown = 0;
-    int64_t sum = 0;
+    struct seek_effect effect = {.share = seek->share};
 
     for (size_t i = 0; i < seek->count; i++) {
-        unknown += seek->dropped[i] < 0 ? 1 : 0;
-        sum += seek->dropped[i] > 0 ? seek->dropped[i] : 0;
+        seek_effect_add(&effect, &seek->positions[i], seek_plan_at(seek, i), seek->dropped[i]);
     }
-    if (unknown > 0 && sum == 0) {
-        snprintf(text, LOSS_TEXT_SIZE, "an unknown number of %s records", kind);
-    } else {
-        snprintf(text, LOSS_TEXT_SIZE, "%s%" PRId64 " %s record%s", unknown > 0 ? "at least " : "", sum, kind,
-                 sum == 1 ? "" : "s");
-    }
+    (void)seek_effect_format(&effect, text);
 }
 
 static void seek_show(struct seek *seek)
@@ -403,18 +393,19 @@ static bool seek_apply(struct seek *seek)
     return true;
 }
 
-static bool seek_confirm(const struct seek *seek, const char *loss)
+static bool seek_confirm(const struct seek *seek, const char *effect)
 {
     const struct arguments *arguments = &seek->cli->arguments;
     const bool shifts = seek->to.kind == RESET_BY_SHIFT;
     const char *option = shifts ? "shift" : seek->listed.size > 0 ? "offsets" : "to";
 
     if (seek->source != NULL) {
-        return confirm(seek->cli, "reset the offsets of group %s to those of group %s, and drop %s", seek->group,
-                       seek->source, loss);
+        return confirm(seek->cli, "reset the offsets of group %s to those of group %s, so that it will %s",
+                       seek->group, seek->source, effect);
     }
-    return confirm(seek->cli, "reset the offsets of group %s %s %s, and drop %s", seek->group, shifts ? "by" : "to",
-                   seek->cli->json || shifts ? arguments_value(arguments, option) : "those shown", loss);
+    return confirm(seek->cli, "reset the offsets of group %s %s %s, so that it will %s", seek->group,
+                   shifts ? "by" : "to", seek->cli->json || shifts ? arguments_value(arguments, option) : "those shown",
+                   effect);
 }
 
 static void seek_print_undo(const struct seek *seek)
@@ -440,7 +431,7 @@ static void seek_print_undo(const struct seek *seek)
 
 static int seek_run(struct seek *seek)
 {
-    char loss[LOSS_TEXT_SIZE];
+    char effect[SEEK_EFFECT_TEXT_SIZE];
     bool source_shares = false;
 
     if (!seek_read_group(seek, seek->group, &seek->share, &seek->committed) ||
@@ -462,22 +453,22 @@ static int seek_run(struct seek *seek)
     for (size_t i = 0; seek->share && i < seek->topic_count; i++) {
         seek_count_unfinished(seek, &seek->topics[i]);
     }
-    seek_describe_loss(seek, loss);
+    seek_describe_effect(seek, effect);
     /* The table is a preview. JSON is a result, so it follows the commit. */
     if (!seek->cli->json || arguments_has(&seek->cli->arguments, "dry-run")) {
         seek_show(seek);
     }
     if (arguments_has(&seek->cli->arguments, "dry-run")) {
-        cli_note("the reset would drop %s", loss);
+        cli_note("after the reset, group %s would %s", seek->group, effect);
         return EXIT_DONE;
     }
-    if (!seek_confirm(seek, loss) || !seek_apply(seek)) {
+    if (!seek_confirm(seek, effect) || !seek_apply(seek)) {
         return EXIT_FAILED;
     }
     if (seek->cli->json) {
         seek_show(seek);
     }
-    cli_note("the offsets of group %s were reset, which dropped %s", seek->group, loss);
+    cli_note("the offsets of group %s were reset; it will %s", seek->group, effect);
     seek_print_undo(seek);
     return EXIT_DONE;
 }

@@ -82,7 +82,7 @@ int topic_ls_deleted_command(struct cli *cli)
     const struct describe_cluster_response *body = server != NULL ? ask_deleted(server, &reply) : NULL;
 
     if (body != NULL) {
-        cli_rows_begin(cli, "deleted_topics", "NAME ID PARTITIONS> RECORDS> SIZE> DELETED UNDELETE", &table);
+        cli_rows_begin(cli, "deleted_topics", "NAME ID PARTITIONS> OFFSETS> SIZE> DELETED UNDELETE", &table);
         for (int32_t i = 0; i < body->deleted_topics_count; i++) {
             if (cli->json) {
                 deleted_json(&cli->writer, &body->deleted_topics[i]);

@@ -251,6 +251,11 @@ void topic_config_unknown(struct string name, int *hints, struct config_problem 
     const char *nearest = NULL;
     size_t least = SIZE_MAX;
 
+    if (string_is(name, "replication.factor") || string_is(name, "default.replication.factor")) {
+        config_problem_set(problem, "unknown topic config %.*s; give a new topic --replicas N, and change an existing "
+                           "one with: millrace move plan TOPIC --replicas N", STRING_ARGS(name));
+        return;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(definitions) && *hints < HINTS_MAX; i++) {
         const size_t distance = config_name_distance(name, string_of(definitions[i].definition.name));
 

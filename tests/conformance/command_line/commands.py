@@ -68,6 +68,8 @@ class Commands:
         self.refused('that --from excludes', 'move', 'plan', '--from', '2', '--replicas', '2')
         self.refused('config get --help', 'config', 'set', 'group', 'billing', 'consumer.session.timeout.ms=1')
         self.refused("each controller's file", 'config', 'set', 'cluster', 'auto.leader.rebalance.enable=false')
+        self.refused('move plan TOPIC --replicas N', 'topic', 'set', 'orders', 'replication.factor=2')
+        self.refused('new topic --replicas N', 'topic', 'create', 'doubled', '-c', 'replication.factor=2')
         self.refused('collides with another topic', 'topic', 'create', 'a.b', 'a_b')
         self.refused('there is no such user', 'user', 'delete', 'al', '--yes')
         self.result('topic', 'delete', 'a.b', '--yes')
@@ -228,6 +230,7 @@ class Commands:
             expect('total_known', [False], [row['total_known'] for row in self.result('move', 'status')['moves']])
             done = subprocess.run([MILLRACE, '-b', self.cluster.bootstrap, 'move', 'status'],
                                   capture_output=True, text=True, timeout=SECONDS, check=True)
+            expect_in('the heading', 'REPLICATED', done.stdout)
             expect_in('the row', 'unknown', done.stdout)
             expect_in('the note', 'no available replica to copy from', done.stderr)
         finally:
