@@ -5,8 +5,10 @@
 #include "cli/client/share_groups.h"
 #include "cli/group/group_commands.h"
 #include "cli/group/seek_effect.h"
+#include "cli/group/seek_file.h"
 #include "cli/group/seek_undo.h"
 #include "cli/text/position.h"
+#include "cli/text/text_file.h"
 #include "cli/text/zone.h"
 #include "common/base/memory.h"
 #include "common/client/reset.h"
@@ -32,6 +34,7 @@ const struct option group_seek_options[] = {
     SEEK_OPTIONS,
     {"copy-from", 0, "OTHER", "take the offsets of this other group, which does not change"},
     {"offsets", 0, "LIST", "an offset for each partition that is to change, such as 0=120,1=98"},
+    {"from-file", 0, "FILE", "the offsets in a CSV of [group,]topic,partition,offset; - for standard input"},
     {"all-topics", 0, NULL, "instead of TOPIC: every topic in which the group has offsets"},
     YES_OPTION,
     NO_OPTION,
@@ -41,6 +44,7 @@ const struct example group_seek_examples[] = {
     {"group seek billing --all-topics --to 1h --yes", "consume the last hour again"},
     {"group seek billing orders -p 3 --to 18", "skip a bad record at offset 17"},
     {"group seek billing-v2 --copy-from billing", "let a new group continue where billing is"},
+    {"group seek billing --from-file offsets.csv", "use what kafka-consumer-groups.sh --export has written"},
     NO_EXAMPLE,
 };
 
@@ -60,6 +64,8 @@ struct seek {
     bool share;         /* it is a share group */
     struct reset_target to;
     struct buffer listed; /* of struct listed_offset: --offsets, or empty */
+    const char *path;     /* --from-file, or NULL */
+    struct seek_file file;
     struct group_positions committed;
     struct group_positions copied; /* those of `source` */
     struct seek_topic *topics;     /* by name */
@@ -79,17 +85,47 @@ static int64_t seek_offset_in(const struct group_positions *positions, struct st
     return row != NULL ? row->facts.committed : -1;
 }
 
+/* Whether --offsets or --from-file names the partitions that change. */
+static bool seek_has_list(const struct seek *seek)
+{
+    return seek->listed.size > 0 || seek->path != NULL;
+}
+
+/* -1 if that list lacks the partition. */
+static int64_t seek_listed_offset(const struct seek *seek, struct string topic, int32_t partition)
+{
+    const struct file_offset *row = seek_file_find(&seek->file, topic, partition);
+
+    return row != NULL ? row->offset : listed_offsets_find(&seek->listed, partition);
+}
+
 static struct reset_plan seek_plan_at(const struct seek *seek, size_t index)
 {
     const struct lag_position *position = &seek->positions[index];
     const struct reset_target copy = {RESET_TO_OFFSET,
                                       seek_offset_in(&seek->copied, position->topic, position->partition)};
 
-    if (seek->listed.size > 0) {
-        return reset_plan_of(
-            (struct reset_target){RESET_TO_OFFSET, listed_offsets_find(&seek->listed, position->partition)}, position);
+    if (seek_has_list(seek)) {
+        const int64_t offset = seek_listed_offset(seek, position->topic, position->partition);
+
+        return reset_plan_of((struct reset_target){RESET_TO_OFFSET, offset}, position);
     }
     return reset_plan_of(seek->source != NULL ? copy : seek->to, position);
+}
+
+/* An offset that the log has never had comes from another cluster or a typing mistake, and the end in its place would
+ * skip all unread records. One before the start is ordinary: retention has passed it. False after an error line. */
+static bool seek_check_plan(const struct seek *seek, const struct lag_position *position, struct reset_plan plan)
+{
+    const struct file_offset *row = seek_file_find(&seek->file, position->topic, position->partition);
+
+    if (plan.clamp == RESET_ABOVE_END && row != NULL) {
+        cli_error("%s: line %" PRId64 ": the offset %" PRId64 " is beyond the end of %.*s-%" PRId32 ", which is %" PRId64,
+                  seek->path, row->line, row->offset, STRING_ARGS(row->topic), row->partition, plan.offset);
+        cli_hint("correct that line, or check that the file is from this cluster");
+        return false;
+    }
+    return true;
 }
 
 /* Finds the new offsets, and what a consumer group would drop. False after an error line. */
@@ -109,6 +145,9 @@ static bool seek_plan(struct seek *seek)
         if (plan.offset < 0) {
             offsets_complain(position->topic, position->partition, position->leader,
                              position->error != ERROR_NONE ? position->error : (int16_t)ERROR_OFFSET_NOT_AVAILABLE);
+            return false;
+        }
+        if (!seek_check_plan(seek, position, plan)) {
             return false;
         }
         seek->offsets[i] = plan.offset;
@@ -260,18 +299,22 @@ static int seek_compare_names(const void *a, const void *b)
     return partition_order(*(const struct string *)a, 0, *(const struct string *)b, 0);
 }
 
-/* The topics of the command line, or else all that have offsets. A queue's topic has the name of its group. */
+/* The topics of the command line or the file, or else all that have offsets. A queue's topic has the name of its group. */
 static void seek_list_topics(struct seek *seek)
 {
     const struct arguments *arguments = &seek->cli->arguments;
     const struct group_positions *all = seek->source != NULL ? &seek->copied : &seek->committed;
-    struct string *names = memory_alloc_zero((size_t)arguments->value_count + all->count, sizeof(*names));
+    struct string *names =
+        memory_alloc_zero((size_t)arguments->value_count + all->count + seek->file.count, sizeof(*names));
     size_t count = 0;
 
     for (int i = seek->queue ? 0 : 1; i < arguments->value_count; i++) {
         names[count++] = string_of(arguments->values[i]);
     }
-    for (size_t i = 0; !seek->queue && arguments->value_count == 1 && i < all->count; i++) {
+    for (size_t i = 0; i < seek->file.count; i++) {
+        names[count++] = seek->file.offsets[i].topic;
+    }
+    for (size_t i = 0; !seek->queue && seek->path == NULL && arguments->value_count == 1 && i < all->count; i++) {
         if (all->rows[i].facts.committed >= 0) {
             names[count++] = all->rows[i].topic;
         }
@@ -299,7 +342,7 @@ static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
     topic->first = seek->count;
     for (int32_t partition = 0; partition < topic->routes.partition_count; partition++) {
         if (!cli_option_selects(seek->cli, "partition", partition) ||
-            (seek->listed.size > 0 && listed_offsets_find(&seek->listed, partition) < 0)) {
+            (seek_has_list(seek) && seek_listed_offset(seek, name, partition) < 0)) {
             continue;
         }
         if (relative && seek_offset_in(seek->source != NULL ? &seek->copied : &seek->committed, name, partition) < 0) {
@@ -326,6 +369,30 @@ static bool seek_choose_partitions(struct seek *seek, struct seek_topic *topic)
     return true;
 }
 
+/* Finds the topic's partitions, which must include those that the file names. False after an error line. */
+static bool seek_learn_topic(struct seek *seek, struct routes *routes)
+{
+    const bool known = routes_learn(seek->session, routes, ROUTES_PATIENCE_MS);
+
+    for (size_t i = 0; i < seek->file.count; i++) {
+        const struct file_offset *row = &seek->file.offsets[i];
+
+        if (!string_equal(row->topic, routes->topic)) {
+            continue;
+        }
+        if (!known) {
+            cli_note("%s names that topic in line %" PRId64, seek->path, row->line);
+            return false;
+        }
+        if (row->partition >= routes->partition_count) {
+            cli_error("%s: line %" PRId64 ": %.*s has no partition %" PRId32 "; its last is %" PRId32, seek->path,
+                      row->line, STRING_ARGS(row->topic), row->partition, routes->partition_count - 1);
+            return false;
+        }
+    }
+    return known;
+}
+
 /* False after an error line. */
 static bool seek_choose(struct seek *seek)
 {
@@ -340,7 +407,7 @@ static bool seek_choose(struct seek *seek)
         return false;
     }
     for (struct seek_topic *topic = seek->topics; topic < seek->topics + seek->topic_count; topic++) {
-        if (!routes_learn(seek->session, &topic->routes, ROUTES_PATIENCE_MS) ||
+        if (!seek_learn_topic(seek, &topic->routes) ||
             !cli_option_ids(seek->cli, "partition", topic->routes.partition_count - 1, &named)) {
             return false;
         }
@@ -399,9 +466,9 @@ static bool seek_confirm(const struct seek *seek, const char *effect)
     const bool shifts = seek->to.kind == RESET_BY_SHIFT;
     const char *option = shifts ? "shift" : seek->listed.size > 0 ? "offsets" : "to";
 
-    if (seek->source != NULL) {
-        return confirm(seek->cli, "reset the offsets of group %s to those of group %s, so that it will %s",
-                       seek->group, seek->source, effect);
+    if (seek->source != NULL || seek->path != NULL) {
+        return confirm(seek->cli, "reset the offsets of group %s to those %s %s, so that it will %s", seek->group,
+                       seek->path != NULL ? "in" : "of group", seek->path != NULL ? seek->path : seek->source, effect);
     }
     return confirm(seek->cli, "reset the offsets of group %s %s %s, so that it will %s", seek->group,
                    shifts ? "by" : "to", seek->cli->json || shifts ? arguments_value(arguments, option) : "those shown",
@@ -429,12 +496,35 @@ static void seek_print_undo(const struct seek *seek)
     buffer_deinit(&commands);
 }
 
+/* False after an error line. */
+static bool seek_read_file(struct seek *seek)
+{
+    struct buffer text = {0};
+    const int error = text_file_read(seek->path, &text);
+    const bool valid = error == 0 && seek_file_parse(&seek->file, buffer_bytes(&text), string_of(seek->group));
+
+    buffer_deinit(&text);
+    if (strcmp(seek->path, "-") == 0) {
+        seek->path = "standard input";
+    }
+    if (error != 0) {
+        cli_error("cannot read %s: %s", seek->path, text_file_error(error));
+    } else if (!valid) {
+        cli_error("%s: %.*s", seek->path, STRING_ARGS(seek->file.problem));
+    } else if (seek->file.other_groups > 0) {
+        cli_note("%s also has %zu row%s of other groups, which do not change", seek->path, seek->file.other_groups,
+                 seek->file.other_groups == 1 ? "" : "s");
+    }
+    return valid;
+}
+
 static int seek_run(struct seek *seek)
 {
     char effect[SEEK_EFFECT_TEXT_SIZE];
     bool source_shares = false;
 
-    if (!seek_read_group(seek, seek->group, &seek->share, &seek->committed) ||
+    if ((seek->path != NULL && !seek_read_file(seek)) ||
+        !seek_read_group(seek, seek->group, &seek->share, &seek->committed) ||
         (seek->source != NULL && !seek_read_group(seek, seek->source, &source_shares, &seek->copied)) ||
         !seek_choose(seek) || !seek_plan(seek)) {
         return EXIT_FAILED;
@@ -508,11 +598,20 @@ static bool seek_take_options(struct seek *seek)
     const char *listed = seek->queue ? NULL : arguments_value(arguments, "offsets");
 
     seek->source = seek->queue ? NULL : arguments_value(arguments, "copy-from");
-    if ((to != NULL) + shifts + (seek->source != NULL) + (listed != NULL) != 1) {
+    seek->path = seek->queue ? NULL : arguments_value(arguments, "from-file");
+    if ((to != NULL) + shifts + (seek->source != NULL) + (listed != NULL) + (seek->path != NULL) != 1) {
         cli_error("%s needs --to%s, and only one of them", arguments->command->name,
-                  seek->queue ? " or --shift" : ", --shift or --copy-from");
+                  seek->queue ? " or --shift" : ", --shift, --copy-from, --offsets or --from-file");
         cli_hint("for example: --to beginning, --to end, --to 1h (from an hour ago), --shift -10");
         return false;
+    }
+    if (seek->path != NULL) {
+        seek->to.kind = RESET_TO_OFFSET;
+        if (arguments->value_count > 1 || arguments_has(arguments, "partition")) {
+            cli_error("--from-file takes no TOPIC and no --partition, because the file names them");
+            return false;
+        }
+        return true;
     }
     if (!seek->queue && (arguments->value_count > 1 ? all : !all && seek->source == NULL)) {
         cli_error("group seek needs either TOPIC or --all-topics");
@@ -551,6 +650,7 @@ int group_seek_command(struct cli *cli)
     group_positions_free(&seek.committed);
     group_positions_free(&seek.copied);
     buffer_deinit(&seek.listed);
+    seek_file_deinit(&seek.file);
     memory_free(seek.topics);
     memory_free(seek.partitions);
     memory_free(seek.positions);

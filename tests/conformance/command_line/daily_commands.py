@@ -156,6 +156,33 @@ def seeks_shift_and_copy(records):
     expect('the queue', [3], records.read('chores', '--queue', '-c', '1')[0])
 
 
+def a_seek_takes_its_offsets_from_a_file(records):
+    def seek(text, *words, code=0):
+        return records.call('group', 'seek', 'filed', '--from-file', '-', *words, '--yes', text=text, code=code).stderr
+
+    def offsets():
+        shown = records.call('group', 'seek', 'filed', 'east', 'west', '--to', '0', '--dry-run', '-o', 'json').stdout
+        return [row['from'] for row in json.loads(shown)['partitions']]
+
+    for topic in ('east', 'west'):
+        records.topic(topic, *({'value': n, 'partition': n % 2} for n in range(20)), partitions=2)
+    seek('west,1,7\neast,0,10\n')
+    expect('by topic', [10, -1, -1, 7], offsets())
+    saved = '\ufeffGroup;Topic;Partition;Offset\r\nfiled;east;1;3\r\nother;east;0;1\r\n'
+    expect_in('other groups', '1 row of other groups', seek(saved))
+    expect('by group', [10, 3, -1, 7], offsets())
+    for row, cause in (('west,0,11', 'line 2: the offset 11 is beyond the end of west-0, which is 10'),
+                       ('west,2,0', 'line 2: west has no partition 2'), ('north,0,0', 'names that topic in line 2'),
+                       ('west,0,1E+11', 'line 2: a spreadsheet has rounded')):
+        expect_in(row, cause, seek(f'east,0,0\n{row}\n', code=1))
+    for words in (('east',), ('-p', '0'), ('--to', '0')):
+        seek('east,0,0\n', *words, code=2)
+    expect_in('no file', 'cannot read absent.csv',
+              records.call('group', 'seek', 'filed', '--from-file', 'absent.csv', '--yes', code=1).stderr)
+    expect('after the refusals', [10, 3, -1, 7], offsets())
+
+
 TESTS = (partitioners_agree_with_librdkafka, keys_join_their_earlier_records, last_records_are_counted,
          filters_tell_what_they_may_miss, a_change_names_the_selected_profile, seeks_shift_and_copy,
+         a_seek_takes_its_offsets_from_a_file,
          times_of_debezium_stay_numbers)
