@@ -113,16 +113,24 @@ static struct reset_plan seek_plan_at(const struct seek *seek, size_t index)
     return reset_plan_of(seek->source != NULL ? copy : seek->to, position);
 }
 
-/* An offset that the log has never had comes from another cluster or a typing mistake, and the end in its place would
- * skip all unread records. One before the start is ordinary: retention has passed it. False after an error line. */
+/* The end in place of a mistaken offset would skip all unread records. A file's offset was meant for this partition, so
+ * one beyond the end is a mistake, whereas --to gives one offset for partitions of any length. An offset before the
+ * start is ordinary: retention has passed it. False after an error line. */
 static bool seek_check_plan(const struct seek *seek, const struct lag_position *position, struct reset_plan plan)
 {
     const struct file_offset *row = seek_file_find(&seek->file, position->topic, position->partition);
 
     if (plan.clamp == RESET_ABOVE_END && row != NULL) {
-        cli_error("%s: line %" PRId64 ": the offset %" PRId64 " is beyond the end of %.*s-%" PRId32 ", which is %" PRId64,
+        cli_error("%s: line %" PRId64 ": the offset %" PRId64 " is beyond the end of %.*s-%d, which is %" PRId64,
                   seek->path, row->line, row->offset, STRING_ARGS(row->topic), row->partition, plan.offset);
         cli_hint("correct that line, or check that the file is from this cluster");
+        return false;
+    }
+    if (plan.clamp == RESET_ABOVE_END && seek->to.kind == RESET_TO_OFFSET && seek->to.value >= TIME_LIKE_MIN) {
+        cli_error("the offset %" PRId64 " is beyond the end of %.*s-%d, which is %" PRId64, seek->to.value,
+                  STRING_ARGS(position->topic), position->partition, plan.offset);
+        cli_hint("for a time in milliseconds, use --to s@%" PRId64 "; to skip all records, use --to end",
+                 seek->to.value);
         return false;
     }
     return true;
@@ -169,9 +177,6 @@ static void seek_warn_of_clamps(const struct seek *seek)
             cli_note("warning: in %zu of %zu partition%s %s, so the %s is used", count, seek->count,
                      seek->count == 1 ? "" : "s", reset_clamp_text(clamp),
                      clamp == RESET_BELOW_START ? "start" : "end");
-        }
-        if (count > 0 && clamp == RESET_ABOVE_END && seek->to.value >= TIME_LIKE_MIN) {
-            cli_hint("for a time in milliseconds, use --to s@%" PRId64, seek->to.value);
         }
     }
 }

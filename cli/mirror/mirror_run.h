@@ -85,8 +85,9 @@ bool mirror_add_quietly(struct mirror_run *run, struct mirror_change *change);
 /* Prints which topics a MIRROR_ADD selects to standard error. */
 void mirror_note_selection(const struct mirror_change *change);
 /* reversed_queues.c: after these reversals, deletes the share groups that read only their topics, if the source has
- * their positions. Warns of the others. Replaces run->result. */
-void mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count);
+ * their positions. Warns of the others. Replaces run->result. False after an error line: a group that should follow
+ * the source may not. */
+bool mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count);
 /* mirror_status.c: writes the member "topics" for run->status.view; `live` adds figures and partitions. */
 void mirror_json_topics(const struct mirror_run *run, bool live);
 

@@ -70,8 +70,9 @@ static bool await_no_workers(struct session *session, struct string name, uint64
     }
 }
 
-/* A position is given up only if the link will replace all of it. */
-static void follow_queue(const struct mirror_run *run, const struct local_queues *queues, struct string name)
+/* A position is given up only if the link will replace all of it. False after an error line: the queue may have gone on
+ * at the source, and does not follow. */
+static bool follow_queue(const struct mirror_run *run, const struct local_queues *queues, struct string name)
 {
     struct session *session = run->cli->session;
     struct group_positions positions = {0};
@@ -86,18 +87,26 @@ static void follow_queue(const struct mirror_run *run, const struct local_queues
     }
     group_positions_free(&positions);
     if (known && reversed == 0) {
-        return;
+        return true;
     }
-    if (known && reversed == started && partitions_at_source(queues->check, name) >= started &&
-        await_no_workers(session, name, queues->deadline_ns) && group_delete(session, name, &code)) {
-        cli_note("queue %s now follows its position in %s", name.data, run->link.data);
-    } else {
+    const bool checked = known && queues->check != NULL;
+
+    if (checked && (reversed < started || partitions_at_source(queues->check, name) < started)) {
         cli_note("warning: queue %s keeps its old position, so it may repeat or skip jobs; if it has gone on in %s, "
                  "stop its workers here, and run: millrace group delete %s", name.data, run->link.data, name.data);
+        return true;
     }
+    if (checked && await_no_workers(session, name, queues->deadline_ns) && group_delete(session, name, &code)) {
+        cli_note("queue %s now follows its position in %s", name.data, run->link.data);
+        return true;
+    }
+    cli_error("the topics are reversed, but queue %s keeps its old position, so it may repeat or skip jobs", name.data);
+    cli_hint("if it has gone on in %s, stop its workers here, and run: millrace group delete %s", run->link.data,
+             name.data);
+    return false;
 }
 
-void mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count)
+bool mirror_follow_queues(struct mirror_run *run, const struct mirror_change *changes, int32_t count)
 {
     struct cli *cli = run->cli;
     const uint32_t wait_ms = arguments_global(&cli->arguments, "timeout") != NULL ? cli->timeout_ms : WORKERS_WAIT_MS;
@@ -110,15 +119,19 @@ void mirror_follow_queues(struct mirror_run *run, const struct mirror_change *ch
     for (int32_t i = 0; i < count; i++) { /* the check frees the plan, from which the changes borrow */
         queues.topics[i] = arena_copy_string(&run->arena, changes[i].topic);
     }
-    if (!groups_each(cli, keep_local_queue, &queues)) {
-        cli_note("warning: queues may keep their old positions; for each, run: millrace group delete QUEUE");
+    bool done = groups_each(cli, keep_local_queue, &queues);
+
+    if (!done) {
+        cli_error("the topics are reversed, but queues may keep their old positions");
+        cli_hint("for each that has gone on in %s, run: millrace group delete QUEUE", run->link.data);
     }
     const struct string *names = (const void *)queues.names.data;
 
     task.as_stored = true;
     queues.check = queues.names.size > 0 ? mirror_run_task(run, "find the queues of link", &task, true) : NULL;
     for (size_t i = 0; i < queues.names.size / sizeof(*names); i++) {
-        follow_queue(run, &queues, names[i]);
+        done = follow_queue(run, &queues, names[i]) && done;
     }
     buffer_deinit(&queues.names);
+    return done;
 }

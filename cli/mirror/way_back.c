@@ -103,7 +103,8 @@ static void await_cuts(const struct mirror_run *run)
     mirror_status_deinit(&status);
 }
 
-static bool reverse_topics(struct mirror_run *run, const struct mirror_task_result *plan, int64_t loss)
+static bool reverse_topics(struct mirror_run *run, const struct mirror_task_result *plan, int64_t loss,
+                           bool *queues_follow)
 {
     struct mirror_change *changes = arena_need(&run->arena, (size_t)plan->topics_count, sizeof(*changes));
     int32_t errors = mirror_note_findings(run, plan, NULL);
@@ -141,9 +142,7 @@ static bool reverse_topics(struct mirror_run *run, const struct mirror_task_resu
     if (count > 0 && (!confirm_reversal(run, count, loss) || !mirror_apply(run, "reverse", changes, count))) {
         return false;
     }
-    if (count > 0) {
-        mirror_follow_queues(run, changes, count);
-    }
+    *queues_follow = count == 0 || mirror_follow_queues(run, changes, count);
     if (loss > 0) {
         await_cuts(run);
     }
@@ -214,7 +213,8 @@ static int reverse_link(struct mirror_run *run)
         cli_note("notice: no link's patterns are known; to mirror new topics too: millrace mirror add %s PATTERN",
                  run->link.data);
     }
-    const bool done = reverse_topics(run, plan, loss);
+    bool queues_follow = true;
+    const bool done = reverse_topics(run, plan, loss, &queues_follow);
     const bool reversed = done && !mirror_has_option(run, "dry-run");
     const bool added = reversed && adds && add_new_topics(run, &add);
 
@@ -223,7 +223,7 @@ static int reverse_link(struct mirror_run *run)
         json_member_bool(&run->cli->writer, "added", added);
         cli_json_end(run->cli);
     }
-    return done && added == (reversed && adds) ? EXIT_DONE : EXIT_FAILED;
+    return done && queues_follow && added == (reversed && adds) ? EXIT_DONE : EXIT_FAILED;
 }
 
 int mirror_reverse_command(struct cli *cli)

@@ -175,7 +175,13 @@ static int source_name_order(const void *a, const void *b)
     return string_compare(*(const struct string *)a, *(const struct string *)b);
 }
 
-/* One page of the latest versions with their aliases. NULL if the source cannot list them. */
+/* Whether the same request may succeed later. */
+static bool is_passing_failure(int status)
+{
+    return status == 408 || status == 429 || (status >= 500 && status != 501);
+}
+
+/* One page of the latest versions with their aliases. NULL if the source cannot list them, or the reader has failed. */
 static const struct json_value *source_get_aliases(struct source_reader *reader, size_t offset, struct arena *arena)
 {
     const struct string target = arena_format(
@@ -185,12 +191,18 @@ static const struct json_value *source_get_aliases(struct source_reader *reader,
     struct string body;
     size_t error_at = 0;
     int status = 0;
+    const bool responded = registry_fetch(reader->source, target, &status, &body, &problem) == STATUS_OK;
 
-    if (registry_fetch(reader->source, target, &status, &body, &problem) == STATUS_OK && status == 200 &&
-        json_read(body, arena, &rows, &error_at) == STATUS_OK && rows->kind == JSON_ARRAY) {
+    if (responded && status == 200 && json_read(body, arena, &rows, &error_at) == STATUS_OK &&
+        rows->kind == JSON_ARRAY) {
         return rows;
     }
-    if (status != 404 && !reader->repeats) { /* a registry without this route has no aliases either */
+    if (!responded || is_passing_failure(status)) {
+        cli_error("cannot read the aliases from the source: %s",
+                  responded ? arena_format(arena, "HTTP status %d", status).data : problem.text);
+        cli_hint("run the import again when the source answers %s", target.data);
+        reader->failed = true;
+    } else if (status != 404 && !reader->repeats) { /* a registry without this route has no aliases either */
         cli_note("warning: the source does not list its aliases, so only those of subjects with versions are copied");
     }
     return NULL;

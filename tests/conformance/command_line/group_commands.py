@@ -178,13 +178,15 @@ class GroupCommands:
         self.call('group', 'seek', 'g1', 'missing', '--to', 'end', '--yes', '--timeout', '3600', code=1)
 
     def seek_warns_of_clamps(self):
-        for position, offset, reason in (('1700000000000', RECORDS, 'beyond the end'), ('-9999', 0, 'before the start'),
+        for position, offset, reason in (('999999', RECORDS, 'beyond the end'), ('-9999', 0, 'before the start'),
                                          ('s@9000000000000', RECORDS, 'no record is as late')):
             done = self.call('group', 'seek', 'g1', 'orders', f'--to={position}', '--dry-run')
             row = json.loads(done.stdout)['partitions'][0]
             expect('offset', offset, row['to'])
             expect_in('clamp', reason, row['clamp'])
             expect_in('warning', reason, done.stderr)
+        expect_in('a time as an offset', '--to s@1700000000000',
+                  self.call('group', 'seek', 'g1', 'orders', '--to=1700000000000', '--yes', code=1).stderr)
         expect('warning', False, 'warning' in self.call('group', 'seek', 'g1', 'orders', '--to=1', '--dry-run').stderr)
 
     def a_wrong_seek_is_undone_by_the_printed_command(self):

@@ -253,6 +253,26 @@ def a_queue_works_after_a_failover_and_back(stack):
     expect('the unfinished jobs', '2\n3\n', first.run('consume jobs --queue -c 2').stdout)
 
 
+def a_reversal_fails_if_a_worker_holds_a_queue_back(stack):
+    first, second = linked_pair(stack, 'orders')
+    first.run('queue create jobs -p 1')
+    first.fill('jobs', 0, 2)
+    first.run('consume jobs --queue -c 1')
+    second.run('mirror add old jobs dlq.jobs')
+    second.await_copy(first, 'jobs')
+    second.run('mirror promote old')
+    second.run('consume jobs --queue -c 1')
+    first.link('new', second.port)
+    with subprocess.Popen([os.path.abspath(MILLRACE), 'consume', 'jobs', '--queue'], cwd=first.home, env=ENVIRONMENT,
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as worker:
+        try:
+            worker.stdout.readline()
+            first.refuses('mirror reverse new --yes --timeout 10', 'millrace group delete jobs')
+        finally:
+            worker.terminate()
+    expect('the reversed topics', True, 'jobs' in first.states())
+
+
 def doctor_finds_the_settings_that_a_mirror_has_pinned(stack):
     def advice():
         return [row['advice'] for row in target.result('doctor', code=None)['findings']
@@ -1039,7 +1059,7 @@ TESTS = (the_manual_works_and_faults_are_named, bad_input_changes_nothing, life_
          differences_fail_until_they_are_accepted, an_absent_replica_brings_back_no_discarded_records,
          mistakes_are_named_before_the_cut_over, a_queue_follows_until_its_first_member,
          a_queue_works_after_a_failover_and_back, doctor_names_what_a_standby_lacks,
-         doctor_finds_the_settings_that_a_mirror_has_pinned,
+         a_reversal_fails_if_a_worker_holds_a_queue_back, doctor_finds_the_settings_that_a_mirror_has_pinned,
          a_link_leaves_local_queues_alone, a_grant_locks_no_client_out,
          a_promotion_that_times_out_changes_nothing, a_chain_fails_over_and_returns,
          deletions_follow_and_rights_stay_with_the_link, a_reversal_brings_back_no_right_or_group_in_silence,

@@ -35,7 +35,7 @@ def version(subject, number, schema_id, schema, **more):
 
 
 @contextlib.contextmanager
-def old_registry(versions, configs=None, on_listing=None):
+def old_registry(versions, configs=None, on_listing=None, alias_status=200):
     """The URL of a stand-in that has the routes that an import reads. It does not mark deleted versions."""
     def find(path, deleted):
         shown = [each for each in versions if deleted or not each.get('deleted')]
@@ -55,7 +55,7 @@ def old_registry(versions, configs=None, on_listing=None):
         def do_GET(self):
             path, _, query = self.path[1:].partition('?')
             found = find([urllib.parse.unquote(part) for part in path.split('/')], 'deleted=true' in query)
-            self.send_response(404 if found is None else 200)
+            self.send_response(404 if found is None else alias_status if path == 'schemas' else 200)
             self.end_headers()
             self.wfile.write(json.dumps(found).encode())
 
@@ -279,7 +279,11 @@ class Plain(Local):
                           (version(':.eu:a', 1, 600, 'int'), 'context')):
             with old_registry([version('new', 1, 601, 'int'), bad]) as url:
                 self.says(1, text, 'schema', 'import', url)
+        with old_registry([version('new', 1, 601, 'int')], alias_status=503) as url:
+            self.says(1, 'cannot read the aliases', 'schema', 'import', url)
         expect('the subjects', [], self.subjects('new'))
+        with old_registry([version('taken', 1, 504, 'long')], alias_status=400) as url:
+            self.says(0, 'does not list its aliases', 'schema', 'import', url)
         busy = [version('busy', 1, 700, 'int')]
         with old_registry(busy, on_listing=lambda: busy.append(version('busy', len(busy) + 1, 700, 'int'))) as url:
             self.says(1, 'version 3 of busy is missing', 'schema', 'import', url)
