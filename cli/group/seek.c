@@ -304,7 +304,7 @@ static int seek_compare_names(const void *a, const void *b)
     return partition_order(*(const struct string *)a, 0, *(const struct string *)b, 0);
 }
 
-/* The topics of the command line or the file, or else all that have offsets. A queue's topic has the name of its group. */
+/* The topics of the command line or the file, or else all with offsets. A queue's topic has the name of its group. */
 static void seek_list_topics(struct seek *seek)
 {
     const struct arguments *arguments = &seek->cli->arguments;
@@ -319,7 +319,9 @@ static void seek_list_topics(struct seek *seek)
     for (size_t i = 0; i < seek->file.count; i++) {
         names[count++] = seek->file.offsets[i].topic;
     }
-    for (size_t i = 0; !seek->queue && seek->path == NULL && arguments->value_count == 1 && i < all->count; i++) {
+    const bool takes_all = !seek->queue && seek->path == NULL && arguments->value_count == 1;
+
+    for (size_t i = 0; takes_all && i < all->count; i++) {
         if (all->rows[i].facts.committed >= 0) {
             names[count++] = all->rows[i].topic;
         }
