@@ -126,17 +126,14 @@ bool members_listener_is_local(const struct config_listener *listener)
     return listener->protocol == SECURITY_PLAINTEXT && members_host_is_loopback(listener->address.host);
 }
 
-/* NULL if there is nothing to report. All loopback listeners share one text, which `status` prints once. */
+/* NULL if there is nothing to report. A plaintext listener on loopback is the default, and needs nobody to act. */
 static const char *notice_of(const struct config *config, const struct config_listener *listener, struct arena *arena)
 {
     const struct membership membership = members_of_listener(config, listener, STRING_NULL);
     const char *weakness = members_weakness(&membership, listener->protocol);
 
-    if (weakness == NULL) {
+    if (weakness == NULL || members_listener_is_local(listener)) {
         return NULL;
-    }
-    if (members_listener_is_local(listener)) {
-        return "plaintext on loopback: any local process can act as a cluster member";
     }
     return arena_format(arena, "listener %.*s: %s", STRING_ARGS(listener->name), weakness).data;
 }

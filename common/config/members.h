@@ -24,8 +24,8 @@ const char *members_weakness(const struct membership *membership, enum security_
 bool members_host_is_loopback(struct string host);
 /* Whether the listener is like the default one: plaintext, and only this machine can connect to it. */
 bool members_listener_is_local(const struct config_listener *listener);
-/* For `status`: a sentence for each listener with a weakness, in `arena`, ended by NULL. A node includes the
- * controllers' listener as its own configuration describes it, because `status` may not reach the controllers. */
+/* For `status`: a sentence for each listener that has a weakness and is not local, in `arena`, ended by NULL. A node
+ * includes the controllers' listener as its own configuration describes it, because `status` may not reach them. */
 const char **members_notices(const struct config *config, struct arena *arena);
 /* For a schema's check: a mistyped entry of cluster.members or super.users would lock its principal out. */
 MUST_USE enum status members_check(const struct config *config, struct config_problem *problem);

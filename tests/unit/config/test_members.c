@@ -116,10 +116,10 @@ static size_t count_notices(const struct config_schema *schema, const char *line
     return count;
 }
 
-static void every_presumption_is_reported(void **state)
+static void every_presumption_beyond_loopback_is_reported(void **state)
 {
     (void)state;
-    assert_int_equal(count_notices(node_config_schema(), ""), 1);
+    assert_int_equal(count_notices(node_config_schema(), ""), 0);
     assert_int_equal(count_notices(node_config_schema(), TLS_NODE), 2);
     assert_int_equal(count_notices(node_config_schema(), TWO_LISTENERS), 1);
     assert_int_equal(count_notices(node_config_schema(), TWO_LISTENERS "inter.broker.listener.name=IN\n"), 0);
@@ -173,7 +173,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(roles_on_a_controller),
         cmocka_unit_test(roles_on_a_node),
-        cmocka_unit_test(every_presumption_is_reported),
+        cmocka_unit_test(every_presumption_beyond_loopback_is_reported),
         cmocka_unit_test(a_stored_credential_does_not_authenticate_the_member),
     };
 
