@@ -2,6 +2,7 @@
 #include "controller/console/sample/journal.h"
 
 #include "common/base/format.h"
+#include "common/base/ids.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@ enum change {
     TOPIC_CONFIGURED,
     PARTITION_ADDED, /* this and the following are of partitions */
     REASSIGNMENT_STARTED,
+    REPLICAS_CHANGED,
     ISR_SHRANK,
     ISR_GREW,
     LEADER_CHANGED,
@@ -30,6 +32,7 @@ static const struct {
     [TOPIC_CONFIGURED] = {"has new settings", "have new settings", false},
     [PARTITION_ADDED] = {"was added", "were added", false},
     [REASSIGNMENT_STARTED] = {"began a reassignment", "began a reassignment", false},
+    [REPLICAS_CHANGED] = {"has a new replication factor", "have a new replication factor", false},
     [ISR_SHRANK] = {"lost an in-sync replica", "lost an in-sync replica", true},
     [ISR_GREW] = {"gained an in-sync replica", "gained an in-sync replica", false},
     [LEADER_CHANGED] = {"has a new leader", "have a new leader", false},
@@ -80,6 +83,17 @@ static void topic_removed(void *context, const struct topic_image *topic)
     count(context, TOPIC_DELETED, topic_image_name(topic), 0);
 }
 
+/* A replica that is no longer assigned was removed on purpose. */
+static bool has_lost_in_sync_replica(const struct partition_image *was, const struct partition_image *is)
+{
+    int assigned = 0;
+
+    for (int16_t i = 0; i < was->isr_count; i++) {
+        assigned += ids_have(is->replicas, is->replica_count, was->isr[i]) ? 1 : 0;
+    }
+    return is->isr_count < assigned;
+}
+
 static void partition_changed(void *context, const struct topic_image *topic, int32_t index)
 {
     struct comparison *comparison = context;
@@ -100,8 +114,12 @@ static void partition_changed(void *context, const struct topic_image *topic, in
 
     if (was_moving != is_moving) {
         count(comparison, is_moving ? REASSIGNMENT_STARTED : REASSIGNMENT_ENDED, name, index);
-    } else if (is.isr_count != was.isr_count) {
-        count(comparison, is.isr_count < was.isr_count ? ISR_SHRANK : ISR_GREW, name, index);
+    } else if (has_lost_in_sync_replica(&was, &is)) {
+        count(comparison, ISR_SHRANK, name, index);
+    } else if (!is_moving && is.replica_count != was.replica_count) {
+        count(comparison, REPLICAS_CHANGED, name, index);
+    } else if (is.isr_count > was.isr_count) {
+        count(comparison, ISR_GREW, name, index);
     }
     if (is.leader != was.leader) {
         count(comparison, is.leader < 0 ? LEADER_LOST : LEADER_CHANGED, name, index);
@@ -143,15 +161,35 @@ static void broker_changed(void *context, int32_t id)
     }
 }
 
+/* The number of replicas that all partitions of the topic have; 0: they differ, or there is no such topic. */
+static int replication_factor(const struct image *image, struct string name)
+{
+    const struct topic_image *topic = image_topic_by_name(image, name);
+    struct partition_image row;
+    int factor = 0;
+
+    for (int32_t i = 0; topic != NULL && topic_image_partition(topic, i, &row); i++) {
+        if (i > 0 && row.replica_count != factor) {
+            return 0;
+        }
+        factor = row.replica_count;
+    }
+    return factor;
+}
+
 static void add_tally(const struct comparison *comparison, enum change change)
 {
     const struct tally *tally = &comparison->tallies[change];
     const bool of_partitions = change >= PARTITION_ADDED;
     const char *link = tally->topic.size > 0 && change != TOPIC_DELETED ? "topic" : "topics";
     struct journal *journal = comparison->journal;
+    const int factor = change == REPLICAS_CHANGED ? replication_factor(comparison->after, tally->topic) : 0;
     struct event *event;
 
-    if (tally->count == 1 && of_partitions) {
+    if (factor > 0) {
+        event = add_event(journal, comparison->time_ms, link, "%.*s now has %d replica%s", STRING_ARGS(tally->topic),
+                          factor, factor == 1 ? "" : "s");
+    } else if (tally->count == 1 && of_partitions) {
         event = add_event(journal, comparison->time_ms, link, "partition %d of %.*s %s", tally->partition,
                           STRING_ARGS(tally->topic), wordings[change].one);
     } else if (tally->count == 1) {
