@@ -6,6 +6,7 @@
 #include "cli/client/mirrors.h"
 #include "cli/client/tier_status.h"
 #include "cli/client/voters.h"
+#include "cli/cluster/backup_summary.h"
 #include "cli/cluster/balance_command.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/text/integrity_text.h"
@@ -53,6 +54,7 @@ struct health {
     char balancer[512]; /* "": unknown */
     struct buffer mirrors; /* a summary of each link, separated by "; " */
     struct tier_status tiering;
+    struct backup_summary backups;
     struct integrity_totals integrity;
 };
 
@@ -74,6 +76,7 @@ struct overview {
     struct reply topics;
     struct reply access;
     struct reply quorum;
+    struct reply backups;
     struct mirror_status_call mirrors;
     struct session_flag mirrors_done;
 };
@@ -584,12 +587,14 @@ static void look_at_nodes(struct session *session, struct overview *overview, st
     if (sees_all) {
         mirrors_start(server, STRING_NULL, true, &overview->mirrors, &overview->mirrors_done);
         tier_status_start(server, NULL, -1, &health->tiering);
+        backup_summary_start(server, &overview->backups);
     }
     const bool quorum_asked = look_at_listed_nodes(session, overview, health);
 
     look_at_topics(server, reply_body(&overview->topics), health);
     if (sees_all && look_at_mirrors(session, &overview->mirrors, health)) {
         look_at_tiering(server, health);
+        health->backups = backup_summary_await(session, &overview->backups);
     }
     /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
     const bool decided = !problem_list_is_healthy(&health->problems);
@@ -655,6 +660,7 @@ static void look_at_servers(struct session *session, struct health *health)
     reply_deinit(&overview.topics);
     reply_deinit(&overview.access);
     reply_deinit(&overview.quorum);
+    reply_deinit(&overview.backups);
     mirror_status_deinit(&overview.mirrors);
 }
 
@@ -684,7 +690,7 @@ static bool has_store(const struct tier_status *tiering)
     return tiering->first != NULL && (tiering->first->configured || tiering->first->topics_count > 0);
 }
 
-static void append_tiering(struct buffer *out, const struct tier_status *tiering)
+static void append_tiering(struct buffer *out, const struct tier_status *tiering, const struct backup_summary *backups)
 {
     if (has_store(tiering)) {
         append_status_line(out, "Store", tiering->first->configured ? tiering->first->store : STRING("unknown"));
@@ -693,9 +699,14 @@ static void append_tiering(struct buffer *out, const struct tier_status *tiering
                                                      "the reason: millrace doctor"));
             return;
         }
-        buffer_append_format(out, "Tiered        %d topic%s: ", tiering->first->topics_count,
-                             tiering->first->topics_count == 1 ? "" : "s");
-        tier_append_figures(out, &tiering->view.figures);
+        if (tiering->first->topics_count > 0) {
+            buffer_append_format(out, "Tiered        %d topic%s: ", tiering->first->topics_count,
+                                 plural_s(tiering->first->topics_count));
+            tier_append_figures(out, &tiering->view.figures);
+            buffer_append(out, "\n", 1);
+        }
+        buffer_append_format(out, "Backups       ");
+        backup_summary_append(out, backups);
         buffer_append(out, "\n", 1);
     }
 }
@@ -759,6 +770,9 @@ static void print_health_json(struct cli *cli, const struct health *health, bool
     json_member_text(json, "balancer", health->balancer);
     json_member_string(json, "mirrors", (struct string){(const char *)health->mirrors.data, health->mirrors.size});
     json_tiering(json, &health->tiering);
+    if (has_store(&health->tiering)) {
+        backup_summary_json(json, &health->backups);
+    }
     integrity_json(json, &health->integrity, health->nodes);
     json_problems(json, &health->problems);
     cli_json_end(cli);
@@ -809,7 +823,7 @@ static void print_health(struct cli *cli, struct health *health, const struct cl
     append_status_line(&cli->text, "Balancer", string_of(health->balancer));
     append_status_line(&cli->text, "Mirrors",
                        (struct string){(const char *)health->mirrors.data, health->mirrors.size});
-    append_tiering(&cli->text, &health->tiering);
+    append_tiering(&cli->text, &health->tiering, &health->backups);
     if (health->unreported > 0) {
         buffer_append_format(&cli->text, "Unchecked     the own problems of %" PRId64 " controller%s: add "
                                          "--controllers\n", health->unreported, plural_s(health->unreported));

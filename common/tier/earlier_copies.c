@@ -74,13 +74,24 @@ static int compare_written(const void *left, const void *right)
     return (a->partition > b->partition) - (a->partition < b->partition);
 }
 
+int64_t tier_backed_up_ms(const struct image *image, const struct topic_image *topic)
+{
+    int64_t oldest_ms = INT64_MAX;
+
+    for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
+        const struct topic_partition partition = {topic_image_id(topic), i};
+
+        oldest_ms = int64_min(oldest_ms, tier_copy_list(image, partition).current_ms);
+    }
+    return oldest_ms > 0 ? oldest_ms : -1;
+}
+
 /* Appends the listed copies to `copies`, and sets the times of `status`. Returns the time up to which some copies are
  * missing from the lists; 0: none are. */
 static int64_t gather_copies(const struct image *image, const struct topic_image *topic, struct buffer *copies,
                              struct tier_backup_status *status)
 {
     int64_t unlisted_ms = 0;
-    int64_t current_ms = INT64_MAX;
 
     for (int32_t i = 0; i < topic_image_partition_count(topic); i++) {
         const struct copy_list list = tier_copy_list(image, (struct topic_partition){status->topic_id, i});
@@ -91,13 +102,12 @@ static int64_t gather_copies(const struct image *image, const struct topic_image
 
             buffer_append(copies, &copy, sizeof(copy));
         }
-        current_ms = int64_min(current_ms, list.current_ms);
         if (list.oldest_ms > 0) {
             status->oldest_ms = status->oldest_ms > 0 ? int64_min(status->oldest_ms, list.oldest_ms) : list.oldest_ms;
             unlisted_ms = list.oldest_ms < listed_ms ? int64_max(unlisted_ms, listed_ms) : unlisted_ms;
         }
     }
-    status->backed_up_ms = current_ms > 0 ? current_ms : -1;
+    status->backed_up_ms = tier_backed_up_ms(image, topic);
     return unlisted_ms;
 }
 

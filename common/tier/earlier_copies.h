@@ -45,6 +45,8 @@ static inline int64_t tier_copy_bytes(struct tier_copy copy)
 bool tier_restore_preview(const struct image *image, const struct topic_image *topic, int64_t before_ms,
                           struct tier_restore_point *preview);
 
+/* When the backups of all partitions were last found to have everything that was committed; -1: one has none. */
+int64_t tier_backed_up_ms(const struct image *image, const struct topic_image *topic);
 /* Merges the lists of the topic's partitions. Copies that were written in one round make one restore point.
  * `retention_ms` is topic_config_backup_retention_ms. The result is allocated from `arena`. */
 struct tier_backup_status tier_backup_status_of(const struct image *image, const struct topic_image *topic,

@@ -145,13 +145,22 @@ static void report_copies(struct rpc_request *request, const struct image *image
     const struct config *config = shard_of_request(request)->service->config;
     const bool *named = tiering_named_topics(request, image);
     const int64_t now_ms = env_wall_ms(shard_of_request(request)->env);
+    const bool latest_only = ((const struct describe_cluster_request *)request->body)->tier_query->latest_only;
 
     report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
     for (size_t i = 0; i < image_topic_count(image); i++) {
         const struct topic_image *topic = image_topic_at(image, i);
+        const bool wanted = (named == NULL || named[i]) &&
+                            (latest_only ? tier_backup_is_enabled(image, topic_image_name(topic))
+                                         : tier_has_copies(image, topic));
 
-        if ((named == NULL || named[i]) && tier_has_copies(image, topic) &&
-            rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+        if (!wanted || !rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+            continue;
+        }
+        if (latest_only) {
+            report->backups[report->backups_count++] = (struct tier_backup_status){
+                .topic_id = topic_image_id(topic), .backed_up_ms = tier_backed_up_ms(image, topic), .oldest_ms = -1};
+        } else {
             const struct topic_config_sources sources = {
                 .image = image, .config = config, .broker_id = -1, .topic = topic_image_name(topic)};
 
