@@ -12,6 +12,7 @@
 #define RESOURCE_NODE 4
 #define RESOURCE_LOGGER 8
 #define RESOURCE_GROUP 32
+#define SOURCE_DEFAULT 5
 #define OPERATION_SET 0
 #define OPERATION_UNSET 1
 /* "*" on a drained node, which gets no new replicas. */

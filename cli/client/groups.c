@@ -16,7 +16,6 @@
 
 /* The first version that takes many groups. */
 #define FIND_MANY_VERSION 4
-#define GROUPS_PER_REQUEST 500
 
 void coordinator_complain(const struct kafka_call *call, const char *what)
 {
@@ -326,10 +325,10 @@ bool group_positions_fetch_many(struct session *session, const struct string *gr
     return done;
 }
 
-void share_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
-                               struct group_positions *positions)
+static void try_fetch(struct session *session, const struct string *groups, size_t count, bool share,
+                      struct group_positions *positions)
 {
-    struct group_batch batch = {.names = groups, .positions = positions, .count = (int32_t)count, .share = true};
+    struct group_batch batch = {.names = groups, .positions = positions, .count = (int32_t)count, .share = share};
     struct server *node = session_find_node(session);
 
     ASSERT(count <= GROUPS_PER_REQUEST);
@@ -338,6 +337,18 @@ void share_positions_try_fetch(struct session *session, const struct string *gro
         batch_find_coordinators(node, &batch);
         batch_ask_coordinators(session, &batch);
     }
+}
+
+void group_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
+                               struct group_positions *positions)
+{
+    try_fetch(session, groups, count, false, positions);
+}
+
+void share_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
+                               struct group_positions *positions)
+{
+    try_fetch(session, groups, count, true, positions);
 }
 
 static void batch_delete(struct group_batch *batch, struct server *coordinator, bool *deleted)

@@ -6,6 +6,8 @@
 #include "common/client/lag.h"
 #include "wire/describe_groups.h"
 
+#define GROUPS_PER_REQUEST 500
+
 /* Error line "cannot WHAT: ..." for a call to a coordinator that has failed or has returned an error. */
 void coordinator_complain(const struct kafka_call *call, const char *what);
 /* Calls the group's coordinator, and retries while it moves or loads; `error_of` extracts a response's error code.
@@ -37,8 +39,10 @@ struct group_positions {
 bool group_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
 /* The same with the start offsets of a share group. */
 bool share_positions_fetch(struct session *session, struct string group, struct group_positions *positions);
-/* The same for at most 500 share groups, with one request for each coordinator. It neither retries nor prints: the
- * positions of a group that has failed have no `coordinator`. */
+/* The same two for at most GROUPS_PER_REQUEST groups, with one request for each coordinator. They neither retry nor
+ * print: the positions of a group that has failed have no `coordinator`. */
+void group_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
+                               struct group_positions *positions);
 void share_positions_try_fetch(struct session *session, const struct string *groups, size_t count,
                                struct group_positions *positions);
 /* The measured positions of `count` groups, one struct group_positions each, in requests that cover hundreds of groups.

@@ -11,7 +11,6 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
-#define SOURCE_DEFAULT 5
 
 struct resource {
     int8_t type;

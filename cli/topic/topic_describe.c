@@ -8,6 +8,7 @@
 #include "cli/topic/copy_time.h"
 #include "cli/topic/topic_commands.h"
 #include "cli/topic/topic_health.h"
+#include "cli/topic/topic_usage.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/tier/earlier_copies.h"
@@ -160,6 +161,8 @@ int topic_ls_command(struct cli *cli)
 
 /* What is asked for a batch of topics at once. */
 struct topic_details {
+    struct server *node;      /* NULL: none responds */
+    struct topic_usage usage; /* of all batches */
     struct topic_health healths[TOPIC_HEALTH_BATCH];
     bool has_offsets; /* they were asked for */
     struct partition_offsets *offsets;
@@ -392,6 +395,8 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
             json_name(&cli->writer, "backup");
             tier_backup_status_json(backup, &cli->writer);
         }
+        topic_usage_json(&cli->writer, &details->usage, topic->name);
+        topic_health_settings_json(&cli->writer, health);
         json_name(&cli->writer, "partitions");
         json_begin_array(&cli->writer);
     } else {
@@ -410,6 +415,8 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
             append_backup_age(cli, backup);
         }
         buffer_append(&cli->text, "\n", 1);
+        topic_usage_append(&cli->text, &details->usage, topic->name);
+        topic_health_append_settings(&cli->text, health);
         (void)cli_print(buffer_bytes(&cli->text));
     }
     for (int32_t i = 0; i < topic->partitions_count; i++) {
@@ -465,7 +472,7 @@ static const struct tier_backup_status *backup_of(const struct tier_report *copi
 static void details_fetch(struct cli *cli, const struct metadata_response_topics *topics, int32_t count,
                           struct topic_details *details)
 {
-    topic_health_fetch(cli, topics, count, details->healths);
+    topic_health_fetch(details->node, topics, count, details->healths);
     if (details->has_offsets) {
         memory_free(details->offsets);
         details->offsets = offsets_find_of_topics(cli->session, topics, count, &details->offset_count);
@@ -491,6 +498,8 @@ int topic_describe_command(struct cli *cli)
     if (mirrors_peek(cli->session, &mirrors)) {
         copies = fetch_tiering(cli, server_of(mirrors.route.server), body, &tiering, &copies_reply);
     }
+    details.node = body->topics_count > 0 ? session_find_node(cli->session) : NULL;
+    topic_usage_fetch(details.node, body, &details.usage);
     cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct metadata_response_topics *topic = &body->topics[i];
@@ -509,6 +518,7 @@ int topic_describe_command(struct cli *cli)
         topic_health_deinit(health);
     }
     cli_list_end(cli);
+    topic_usage_deinit(&details.usage);
     memory_free(details.offsets);
     reply_deinit(&copies_reply);
     tier_status_deinit(&tiering);

@@ -1,10 +1,13 @@
-/* More about a topic's replicas. */
+/* See topic_health.h. */
 #include "cli/topic/topic_health.h"
 
 #include "cli/client/configs.h"
+#include "cli/text/text.h"
+#include "common/acl/acl.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/client/offsets.h"
+#include "common/wire/error.h"
 #include "wire/describe_topic_partitions.h"
 #include "wire/list_partition_reassignments.h"
 
@@ -31,20 +34,32 @@ static bool is_described(const struct metadata_response_topics *topic)
     return topic->name.data != NULL && topic->partitions_count > 0;
 }
 
-static void fetch_minimums(struct server *server, const struct health_batch *batch)
+static void take_settings(const struct describe_configs_response_results *result, struct topic_health *health)
 {
-    struct string key = STRING("min.insync.replicas");
+    health->minimum = (int32_t)configs_number(result, "min.insync.replicas");
+    health->settings_known = result->error_code == ERROR_NONE;
+    for (int32_t i = 0; health->settings_known && i < result->configs_count; i++) {
+        const struct describe_configs_response_results_configs *config = &result->configs[i];
+
+        if (config->config_source != SOURCE_DEFAULT && config->value.data != NULL) {
+            buffer_append_format(&health->settings, "%.*s%c%.*s%c", STRING_ARGS(config->name), '\0',
+                                 STRING_ARGS(config->value), '\0');
+        }
+    }
+}
+
+static void fetch_settings(struct server *server, const struct health_batch *batch)
+{
     struct describe_configs_request_resources resources[TOPIC_HEALTH_BATCH];
     struct describe_configs_request request = {.resources = resources};
     struct reply reply;
 
     for (int32_t i = 0; i < batch->count; i++) {
-        if (is_described(&batch->topics[i])) {
+        if (is_described(&batch->topics[i]) && !batch->healths[i].settings_denied) {
             resources[request.resources_count++] =
                 (struct describe_configs_request_resources){.resource_type = RESOURCE_TOPIC,
                                                             .resource_name = batch->topics[i].name,
-                                                            .configuration_keys = &key,
-                                                            .configuration_keys_count = 1};
+                                                            .configuration_keys_count = -1};
         }
     }
     const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, &reply);
@@ -53,7 +68,7 @@ static void fetch_minimums(struct server *server, const struct health_batch *bat
         struct topic_health *health = health_of(batch, body->results[i].resource_name);
 
         if (health != NULL) {
-            health->minimum = (int32_t)configs_number(&body->results[i], key.data);
+            take_settings(&body->results[i], health);
         }
     }
     reply_deinit(&reply);
@@ -84,7 +99,11 @@ fetch_page(struct server *server, const struct describe_topic_partitions_request
 
     for (int32_t t = 0; body != NULL && t < body->topics_count; t++) {
         struct topic_health *health = health_of(batch, body->topics[t].name);
+        const int32_t operations = body->topics[t].topic_authorized_operations;
 
+        if (health != NULL && operations != INT32_MIN) {
+            health->settings_denied = ((uint32_t)operations & 1U << ACL_DESCRIBE_CONFIGS) == 0;
+        }
         for (int32_t p = 0; health != NULL && p < body->topics[t].partitions_count; p++) {
             take_partition(&body->topics[t].partitions[p], health);
         }
@@ -122,27 +141,67 @@ static void fetch_eligible(struct server *server, const struct health_batch *bat
     }
 }
 
-void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topics, int32_t count,
+void topic_health_fetch(struct server *node, const struct metadata_response_topics *topics, int32_t count,
                         struct topic_health *healths)
 {
     const struct health_batch batch = {topics, healths, count};
-    struct server *server = session_find_node(cli->session);
 
     ASSERT(count <= TOPIC_HEALTH_BATCH);
     for (int32_t i = 0; i < count; i++) {
         healths[i] = (struct topic_health){.count = topics[i].partitions_count};
         healths[i].eligible = memory_alloc_zero((size_t)healths[i].count + 1, sizeof(struct eligible_ids));
     }
-    if (server != NULL) {
-        fetch_minimums(server, &batch);
-        fetch_eligible(server, &batch);
+    if (node != NULL) {
+        /* The first response says which settings the user may read. Asking for others would be audited as a denial. */
+        fetch_eligible(node, &batch);
+        fetch_settings(node, &batch);
     }
 }
 
 void topic_health_deinit(struct topic_health *health)
 {
     memory_free(health->eligible);
+    buffer_deinit(&health->settings);
     *health = (struct topic_health){0};
+}
+
+/* The key or value at *at, which it advances. */
+static struct string next_text(const struct topic_health *health, size_t *at)
+{
+    const struct string text = string_of((const char *)health->settings.data + *at);
+
+    *at += text.size + 1;
+    return text;
+}
+
+void topic_health_append_settings(struct buffer *out, const struct topic_health *health)
+{
+    const char *none = health->settings_known ? "the defaults" : "unknown";
+
+    buffer_append_format(out, "Settings  %s", health->settings.size == 0 ? none : "");
+    for (size_t at = 0; at < health->settings.size;) {
+        buffer_append_format(out, "%s", at > 0 ? "\n          " : "");
+        text_append_shown(out, next_text(health, &at));
+        buffer_append(out, "=", 1);
+        text_append_shown(out, next_text(health, &at));
+    }
+    buffer_append(out, "\n", 1);
+}
+
+void topic_health_settings_json(struct json_writer *json, const struct topic_health *health)
+{
+    json_name(json, "configs");
+    if (!health->settings_known) {
+        json_null(json);
+        return;
+    }
+    json_begin_object(json);
+    for (size_t at = 0; at < health->settings.size;) {
+        const char *key = next_text(health, &at).data;
+
+        json_member_string(json, key, next_text(health, &at));
+    }
+    json_end_object(json);
 }
 
 const struct eligible_ids *topic_health_eligible(const struct topic_health *health, int32_t partition)

@@ -22,14 +22,19 @@ static bool list_some(struct coordinator_listing *listing, struct rpc_request *r
 static void list_finish(struct coordinator_listing *listing, struct rpc_request *request)
 {
     const struct list_walk *walk = CONTAINER_OF(listing, struct list_walk, listing);
+    const struct list_groups_request *body = request->body;
     struct list_groups_response *response = request->response;
     const bool all = rpc_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
 
     response->error_code = listing->incomplete ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : ERROR_NONE;
     response->groups = arena_need(&request->arena, (size_t)walk->list.count, sizeof(*response->groups));
     for (const struct group_listed *row = walk->list.first; row != NULL && !listing->incomplete; row = row->next) {
-        if (all || rpc_is_allowed(request, ACL_DESCRIBE, ACL_GROUP, row->group.group_id)) {
-            response->groups[response->groups_count++] = row->group;
+        const bool denied =
+            (!all || body->include_denied) && !rpc_is_allowed(request, ACL_DESCRIBE, ACL_GROUP, row->group.group_id);
+
+        if (all || !denied) {
+            response->groups[response->groups_count] = row->group;
+            response->groups[response->groups_count++].denied = denied;
         }
     }
     rpc_request_complete(request);
