@@ -3,6 +3,7 @@
 #include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/disk_topics.h"
+#include "cli/text/times.h"
 #include "common/rpc/directory_problems.h"
 #include "common/rpc/verdict.h"
 #include "common/wire/error.h"
@@ -235,6 +236,21 @@ static const char *disk_state(const struct problem_list *problems, int32_t node_
     return state != DIRECTORY_HEALTHY ? directory_state_name(state) : "online";
 }
 
+static void forecast_cell(struct table *table, int64_t full_in_ms)
+{
+    char text[DURATION_TEXT_MAX];
+
+    if (full_in_ms < 0) {
+        table_cell(table, "unknown");
+    } else if (full_in_ms >= DISK_FORECAST_MAX_MS) {
+        table_cell(table, "over a year");
+    } else if (full_in_ms >= 2 * DISK_DAY_MS) {
+        table_cell(table, "%" PRId64 " days", full_in_ms / DISK_DAY_MS);
+    } else {
+        table_cell(table, "%s", duration_round_seconds(full_in_ms / 1000, text));
+    }
+}
+
 static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
                      const struct describe_log_dirs_response_results *dir, const char *state)
 {
@@ -250,6 +266,8 @@ static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
         json_member_text(json, "state", state);
         json_member_number(json, "total_bytes", dir->total_bytes);
         json_member_number(json, "usable_bytes", dir->usable_bytes);
+        json_member_known(json, "full_in_ms", dir->full_in_ms);
+        json_member_bool(json, "full_in_capped", dir->full_in_ms >= DISK_FORECAST_MAX_MS);
         json_name(json, "replicas");
         json_begin_array(json);
     }
@@ -280,6 +298,7 @@ static void disk_row(struct cli *cli, struct table *table, int32_t node_id,
     table_size(table, size);
     table_size(table, dir->usable_bytes);
     table_size(table, dir->total_bytes);
+    forecast_cell(table, dir->full_in_ms);
     table_string(table, dir->log_dir);
 }
 
@@ -290,6 +309,7 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
 
     describe_log_dirs_request_init(&request);
     request.topics_count = -1;
+    request.include_forecast = true;
     const struct describe_log_dirs_response *body =
         server_call_or_complain(server, "list log directories", API_DESCRIBE_LOG_DIRS, &request, &reply);
     bool ok = body != NULL && server_check(server, "list log directories", body->error_code, STRING_NULL);
@@ -338,7 +358,7 @@ int disk_command(struct cli *cli)
     if (arguments_has(&cli->arguments, "topics")) {
         cli_rows_begin(cli, "topics", DISK_TOPICS_COLUMNS, &table);
     } else {
-        cli_rows_begin(cli, "directories", "NODE> STATE REPLICAS> SIZE> FREE> TOTAL> DIRECTORY", &table);
+        cli_rows_begin(cli, "directories", "NODE> STATE REPLICAS> SIZE> FREE> TOTAL> FULL-IN> DIRECTORY", &table);
     }
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];

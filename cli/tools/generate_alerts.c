@@ -99,6 +99,10 @@ static const struct rule alerts[] = {
      "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
      "grow the disk; on a node, also reduce retention, or reassign partitions to other nodes",
      .page = "runbooks/full-disk.md"},
+    {"MillraceDiskFilling", WITH_CLUSTER("max without (name, severity) (millrace_problem{name=\"disk_filling\"})"),
+     "30m", "warning", "a disk of {{ $labels.instance }} will be full within four days",
+     "grow the disk, reduce retention, or move replicas; millrace disk says how much time is left",
+     .page = "runbooks/full-disk.md"},
     /* Not increase(): damage that a start finds is counted before the first scrape. */
     SERVER_ALERT("MillraceDamageFound",
                  "millrace_damage_found_total > 0 unless "

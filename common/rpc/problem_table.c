@@ -270,6 +270,11 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "Less than 15 % of the disk of a log directory is free.",
         "grow the disk, delete a topic, reduce retention, or move replicas: millrace move plan TOPIC --from NODE",
         "runbooks/full-disk.md"},
+    [PROBLEM_DISK_FILLING] = {
+        "disk_filling", PROBLEM_NOTICE, PROBLEM_OF_SERVER, 0,
+        "At the growth of the last days, the disk of a log directory will be full within four days.",
+        "grow the disk, reduce retention, or move replicas; millrace disk says how much time is left",
+        "runbooks/full-disk.md"},
     [PROBLEM_DISK_SATURATED] = {
         "disk_saturated", PROBLEM_NOTICE, PROBLEM_OF_CLIENT, 0,
         "Writes queue at the disk of a log directory for 70 % of the time or more.",

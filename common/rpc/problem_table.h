@@ -80,6 +80,7 @@ enum problem_id {
     PROBLEM_LOG_DIRECTORY_SLOW,
     PROBLEM_LOG_DIRECTORY_RECOVERING,
     PROBLEM_DISK_NEARLY_FULL,
+    PROBLEM_DISK_FILLING,
     PROBLEM_DISK_SATURATED,
     PROBLEM_UNKNOWN_PARTITIONS,
     PROBLEM_REPLICA_NOT_OPEN,
@@ -135,6 +136,11 @@ enum problem_id {
 
 /* A disk with less free space is nearly full, for `status`, `doctor` and the alert MillraceDiskFull. */
 #define DISK_FREE_PERCENT_MIN 15
+/* A disk that sustained growth fills within this time is reported, early enough to outlast a long weekend. */
+#define DISK_FILLING_DAYS 4
+#define DISK_DAY_MS (INT64_C(24) * 3600 * 1000)
+/* A forecast of this time until a disk is full means: then, later or never. */
+#define DISK_FORECAST_MAX_MS (365 * DISK_DAY_MS)
 
 enum problem_flag {
     PROBLEM_DURING_RESTART = 1,  /* a planned rolling restart causes it for a while */

@@ -156,6 +156,19 @@ static void write_disk_load(const struct node_view *view, struct exposition *out
     }
 }
 
+static void write_forecasts(const struct node_view *view, struct exposition *out)
+{
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_full_in_seconds",
+                      "Time until the log directory's disk is full at the present growth; 365 days mean that or more.");
+    for (size_t i = 0; i < view->directory_count; i++) {
+        const struct metric_label path = {"directory", string_of(view->directories[i].path)};
+
+        if (view->directories[i].measured && view->full_in_ms[i] >= 0) {
+            exposition_count(out, &path, 1, (uint64_t)view->full_in_ms[i] / 1000);
+        }
+    }
+}
+
 static void write_directories(const struct node_view *view, struct exposition *out)
 {
     uint64_t failed = 0;
@@ -164,6 +177,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
         failed += view->directories[i].failed ? 1 : 0;
     }
     disk_metrics_write(view->directories, view->directory_count, out);
+    write_forecasts(view, out);
     write_disk_load(view, out);
     exposition_family(out, METRIC_UNTYPED, "kafka_log_logmanager_offlinelogdirectorycount",
                       "Log directories that are offline.");

@@ -23,6 +23,7 @@ struct node_view {
     const struct string *listener_names;
     size_t listener_count;
     const struct directory_metrics *directories;
+    int64_t full_in_ms[REPLICA_DIRECTORIES_MAX]; /* as in struct service */
     const struct disk_estimate *estimates[REPLICA_DIRECTORIES_MAX]; /* of those */
     enum write_path_state write_paths[REPLICA_DIRECTORIES_MAX];
     size_t directory_count;

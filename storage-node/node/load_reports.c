@@ -5,11 +5,15 @@
  * The partitions that the node leads are listed as often as the controller asks, or sooner if their sizes are out of
  * date, and sent a slice per heartbeat. While partitions are being moved, a sample without that list follows every
  * heartbeat: the move rate depends on it. Otherwise only the disks are measured. A slice that is lost is not sent
- * again, because the next sample replaces it. */
+ * again, because the next sample replaces it.
+ *
+ * Each sample that lists the partitions also renews the forecast of when the disks will be full. */
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/move_marks.h"
+#include "common/rpc/problem_table.h"
+#include "storage-node/node/forecast_sample.h"
 #include "storage-node/node/node_private.h"
 #include "wire/broker_heartbeat.h"
 
@@ -40,6 +44,7 @@ struct shard_sample {
     bool copying;
     int64_t copied[DIRECTORIES_MAX];  /* bytes of the replicas that reassignments are adding */
     int64_t to_copy[DIRECTORIES_MAX]; /* bytes that moves from other directories have yet to copy */
+    struct forecast_sample forecast;
 };
 
 struct load_sample {
@@ -50,6 +55,7 @@ struct load_sample {
     bool failed[DIRECTORIES_MAX];
     size_t directory_count;
     struct disk_space spaces[DIRECTORIES_MAX]; /* all zero: unknown */
+    struct disk_forecast forecasts[DIRECTORIES_MAX];
     uint32_t shard_count;                      /* 0 for SAMPLE_DISKS */
     struct shard_sample shards[];
 };
@@ -95,6 +101,9 @@ static uint32_t sample_partition(struct replica_walk *walk, struct partition *pa
         return 1;
     }
     sample_copies(part, partition);
+    if (sample->kind == SAMPLE_LEADERS) {
+        forecast_sample_add(&part->forecast, partition);
+    }
     if (partition->state != PARTITION_ONLINE || (!role->leader && role->adding_count == 0)) {
         return 1;
     }
@@ -136,6 +145,19 @@ static void sample_shard(struct shard *shard, struct broadcast *broadcast)
     replica_walk_start(&part->walk);
 }
 
+static void sample_forecasts(struct load_sample *sample)
+{
+    struct forecast_sample *all = &sample->shards[0].forecast;
+
+    for (uint32_t i = 1; i < sample->shard_count; i++) {
+        forecast_sample_merge(all, &sample->shards[i].forecast);
+    }
+    for (size_t i = 0; i < sample->directory_count; i++) {
+        sample->forecasts[i] = forecast_sample_predict(all, sample->spaces, sample->directory_count, i);
+    }
+    forecast_sample_deinit(all);
+}
+
 static void sample_disks(struct env_job *job)
 {
     struct load_sample *sample = CONTAINER_OF(job, struct load_sample, job);
@@ -148,6 +170,9 @@ static void sample_disks(struct env_job *job)
             disk_space(node->env->disk, directories_path(node->service.directories, i), &space) == STATUS_OK) {
             sample->spaces[i] = space;
         }
+    }
+    if (sample->kind == SAMPLE_LEADERS) {
+        sample_forecasts(sample);
     }
 }
 
@@ -223,6 +248,17 @@ static void take_shards(struct load_sample *sample, struct load_reports *reports
     reports->number++;
 }
 
+static void take_forecasts(const struct load_sample *sample, struct node *node)
+{
+    for (size_t i = 0; i < sample->directory_count; i++) {
+        const struct disk_forecast forecast = sample->forecasts[i];
+
+        node->service.full_in_ms[i] = forecast.present_ms;
+        /* A disk that is full already has a problem of its own. */
+        node->load.filling[i] = forecast.sustained_ms > 0 && forecast.sustained_ms < DISK_FILLING_DAYS * DISK_DAY_MS;
+    }
+}
+
 static void sample_finished(struct env_job *job)
 {
     struct load_sample *sample = CONTAINER_OF(job, struct load_sample, job);
@@ -233,6 +269,7 @@ static void sample_finished(struct env_job *job)
         take_shards(sample, reports);
     }
     if (sample->kind == SAMPLE_LEADERS) {
+        take_forecasts(sample, sample->node);
         reports->listed_used = reports->disk_used;
         /* A log that is still being opened is not listed, so the next heartbeat finds the sizes outdated. */
         reports->listed_leading = (int32_t)(reports->loads.size / LOAD_SIZE);

@@ -494,6 +494,9 @@ enum status node_create(const struct node_options *options, struct node **out, c
     node->service.auto_create = config_boolean(options->config, "auto.create.topics.enable");
     node->service.nearest = config_string(options->config, "replica.selector.class") != NULL;
     node->service.fetch_bytes_max = config_int32(options->config, "fetch.max.bytes");
+    for (size_t i = 0; i < ARRAY_COUNT(node->service.full_in_ms); i++) {
+        node->service.full_in_ms[i] = -1;
+    }
     node->image = image_create();
     node_publish_init(node);
     list_init(&node->waiting_connections);

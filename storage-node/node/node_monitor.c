@@ -285,6 +285,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
 
     for (size_t i = 0; i < view.directory_count; i++) {
         view.estimates[i] = replica_set_estimate(&monitor->node->service.shards[0].replicas, i);
+        view.full_in_ms[i] = monitor->node->service.full_in_ms[i];
         view.write_paths[i] = write_path_state(&view.estimates[i]->path, env_clock_ns(monitor->node->env));
     }
     monitor_refresh(monitor);

@@ -44,6 +44,7 @@ struct load_reports {
     int64_t listed_used;       /* `disk_used` and the node's holdings when its partitions were last listed */
     int32_t listed_replicas;
     int32_t listed_leading;
+    bool filling[DIRECTORIES_MAX]; /* sustained growth fills the directory's disk within DISK_FILLING_DAYS */
     char rack_notice[512]; /* from the last heartbeat response */
     int32_t produce_p99_us;
     struct histogram latency; /* of all Produce requests up to the sample */

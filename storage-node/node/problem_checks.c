@@ -145,6 +145,17 @@ static void check_free_space(const struct node *node, struct problems *problems)
     }
 }
 
+static void check_growth(const struct node *node, struct problems *problems)
+{
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        if (node->load.filling[i]) {
+            problems_add(problems, PROBLEM_DISK_FILLING,
+                         "the disk of %s will be full within %d days if it keeps growing: see millrace disk",
+                         directories_path(node->service.directories, i), DISK_FILLING_DAYS);
+        }
+    }
+}
+
 static void check_descriptors(const struct node_options *options, struct problems *problems)
 {
     if (options->descriptors_needed > options->descriptor_limit) {
@@ -171,6 +182,7 @@ void node_find_problems(struct service *service, struct problems *problems)
     check_controllers(node, problems);
     node_check_directories(node, problems);
     check_free_space(node, problems);
+    check_growth(node, problems);
     check_descriptors(&node->options, problems);
     /* This check looks at the files of stray partitions, which would block the loop on a hung disk. */
     if (node->directory_watch == NULL || !directory_watch_finds_hang(node->directory_watch)) {

@@ -26,6 +26,7 @@
 #include "storage-node/log/partition_log.h"
 #include "storage-node/log/wal/shared_wal.h"
 #include "storage-node/replica/byte_rate.h"
+#include "storage-node/replica/disk_forecast.h"
 #include "storage-node/replica/followers.h"
 #include "storage-node/replica/partition_role.h"
 #include "storage-node/replica/refused_writes.h"
@@ -230,6 +231,7 @@ struct partition {
         struct replica_repair *own;   /* NULL: the replica is neither damaged nor being repaired */
         struct repair_source *source; /* the last verification for a damaged follower; NULL: none */
     } repair;
+    struct size_history sizes;     /* set/replica_growth.c */
     struct replica_stall *stall;   /* set/replica_stalls.c: NULL unless it holds up clients */
     struct power_loss *power_loss; /* set/replica_power_loss.c: NULL unless it may have lost unsynced records */
 

@@ -233,7 +233,7 @@ PARTITION_WRITERS = {
     "unacked_link": "partition_commit.c",
     "missing_link": "partition_commit.c", "active_link": "set/replica_care.c",
     "stall": "set/replica_stalls.c", "power_loss": "set/replica_power_loss.c",
-    "held_expiry": "set/replica_care.c",
+    "held_expiry": "set/replica_care.c", "sizes": "set/replica_growth.c",
     "compaction_link": "set/replica_compaction.c", "last_record_epochs": "set/replica_last_record.c",
     "move": "set/replica_move.c", "held": "set/replica_move.c", "directory": "set/replica_move.c",
     "shut": "set/replica_shutdown.c", "lost_end": "shared_loss.c",

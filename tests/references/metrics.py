@@ -115,6 +115,7 @@ class Cluster:
                      '--set', 'schema.registry.listener=https://127.0.0.1:0',
                      '--set', 'http.authentication=none', '--set-controller', 'http.authentication=none',
                      '--set', 'sasl.member.alternate.password=a-problem-to-export',
+                     '--set-controller', 'balance.interval.ms=2000',  # the disk's forecast needs several samples
                      '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = wait_until('the HTTP listeners in the logs', SECONDS, self.logs_after_listening)
             ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))

@@ -205,6 +205,7 @@ static const struct column disk_columns[] = {
     COLUMN(disk, total_bytes, COUNT, USER),
     COLUMN(disk, usable_bytes, COUNT, USER),
     COLUMN(disk, used_percent, REAL, USER),
+    COLUMN(disk, full_in_ms, COUNT, USER),
     {0},
 };
 const struct row_type disk_rows = {.size = sizeof(struct disk_row), .columns = disk_columns, .passes = disk_is_of_node};

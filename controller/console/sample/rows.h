@@ -67,6 +67,7 @@ struct disk_row {
     int64_t size;
     int64_t total_bytes;
     int64_t usable_bytes;
+    int64_t full_in_ms;
     double used_percent;
     struct string state; /* null in a survey */
     bool online;

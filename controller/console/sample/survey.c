@@ -126,7 +126,8 @@ static void take_sizes(const struct survey *survey, const struct describe_log_di
 
 static void survey_disks(struct survey *survey, struct link *link)
 {
-    const struct describe_log_dirs_request request = {.topics_count = -1, .include_stalls = true};
+    const struct describe_log_dirs_request request = {
+        .topics_count = -1, .include_stalls = true, .include_forecast = true};
     struct call **calls =
         survey_ask_nodes(link, survey->disks, API_DESCRIBE_LOG_DIRS, DESCRIBE_LOG_DIRS_VERSION, &request);
     struct problems problems = problem_list_sink(&survey->disk_problems);
@@ -143,6 +144,7 @@ static void survey_disks(struct survey *survey, struct link *link)
                 .online = result->error_code == ERROR_NONE,
                 .total_bytes = result->total_bytes,
                 .usable_bytes = result->usable_bytes,
+                .full_in_ms = result->full_in_ms,
                 .used_percent = total > 0 ? 100 * (total - (double)result->usable_bytes) / total : UNKNOWN};
 
             for (int32_t t = 0; t < result->topics_count; t++) {

@@ -210,7 +210,7 @@ static void log_dirs_describe(struct rpc_request *request)
     const struct directories *directories = first->service->directories;
     struct describe_log_dirs_response *response = request->response;
     const size_t count = directories_count(directories);
-    const bool include_ids = ((const struct describe_log_dirs_request *)request->body)->include_ids;
+    const struct describe_log_dirs_request *body = request->body;
 
     response->results_count = (int32_t)count;
     response->results = arena_need(&request->arena, count, sizeof(*response->results));
@@ -220,13 +220,14 @@ static void log_dirs_describe(struct rpc_request *request)
 
         describe_log_dirs_response_results_init(result);
         result->log_dir = string_of(directories_path(directories, i));
-        result->directory_id = include_ids ? directories_id(directories, i) : UUID_ZERO;
+        result->directory_id = body->include_ids ? directories_id(directories, i) : UUID_ZERO;
         if (directories_failed(directories, i)) {
             result->error_code = ERROR_KAFKA_STORAGE_ERROR;
         } else if (disk_space(first->env->disk, directories_path(directories, i), &space) == STATUS_OK) {
             result->total_bytes = (int64_t)space.total;
             result->usable_bytes = (int64_t)space.usable;
-            result->volume = include_ids ? (int64_t)space.volume : 0;
+            result->volume = body->include_ids ? (int64_t)space.volume : 0;
+            result->full_in_ms = body->include_forecast ? first->service->full_in_ms[i] : -1;
         }
     }
     rpc_request_run_on(request, request->env, log_dirs_come_home);

@@ -59,6 +59,8 @@ struct service {
     _Atomic uint64_t controller_heard_ns; /* when a heartbeat was last accepted; 0: never */
     _Atomic uint64_t outdated_directories; /* a directory_bit for each that was an older copy at the start */
     _Atomic uint32_t failed_creations; /* counts automatic topic creations that were refused or not sent */
+    /* By log directory, as in struct disk_forecast; -1: unknown. Written by the first loop. */
+    _Atomic int64_t full_in_ms[REPLICA_DIRECTORIES_MAX];
     /* On any loop: whether a pause has just ended in which others may have become leaders. May be NULL. */
     bool (*paused_lately)(const struct service *service, uint64_t now_ns);
     /* Adds what the node finds wrong, for `millrace status`; to be called on the first loop. NULL: no checks. */

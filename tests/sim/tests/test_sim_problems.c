@@ -1,5 +1,6 @@
 /* The problems that nodes report when clients are held up or records are gone: each begins with its cause and ends with
  * it, and none is reported in the ordinary events that resemble it. */
+#include "common/rpc/problem_table.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/replica/set/replica_power_loss.h"
 #include "tests/sim/checkers/peek.h"
@@ -265,6 +266,41 @@ static void a_nearly_full_disk_is_a_notice(void **state)
     assert_false(is_reported("disk_nearly_full"));
 }
 
+static int64_t leader_full_in_ms(void)
+{
+    return cluster_node_running(rig.scene.cluster, (unsigned)(row().leader - CLUSTER_NODE_ID_FIRST))
+        ->service.full_in_ms[0];
+}
+
+/* Simulating a day would take a minute, so the replica is given its history. */
+static void a_day_of_growth_that_fills_a_disk_is_a_notice(void **state)
+{
+    const uint64_t total = UINT64_C(100) << 30;
+    const uint64_t daily = UINT64_C(10) << 30;
+    const float rate = (float)daily / (float)DISK_DAY_MS;
+
+    (void)state;
+    begin(NULL);
+    wait_seconds(SETTLE_SECONDS);
+    struct sim_process *leader = node(row().leader);
+    struct size_history *history = (void *)&peek_replica(rig.scene.cluster, row().leader, topic_id, 0)->sizes;
+
+    assert_true(history->begun);
+    history->rates[0] = history->rates[1] = history->rates[2] = rate;
+    history->count = 3;
+    for (uint64_t days = 5; days >= 3; days -= 2) {
+        sim_disk_volume(leader, "/data", total, total - sim_disk_bytes_below(leader, "/data") - (days * daily));
+        wait_seconds(SETTLE_SECONDS);
+        assert_int_equal(leader_reports("disk_filling"), days < DISK_FILLING_DAYS);
+        assert_in_range(leader_full_in_ms(), days * DISK_DAY_MS * 99 / 100, days * DISK_DAY_MS * 101 / 100);
+    }
+    /* The default retention of seven days stops the topic before it fills the whole disk. */
+    sim_disk_volume(leader, "/data", total, 0);
+    wait_seconds(SETTLE_SECONDS);
+    assert_false(is_reported("disk_filling"));
+    assert_int_equal(leader_full_in_ms(), DISK_FORECAST_MAX_MS);
+}
+
 /* --- power failures --- */
 
 static void crash_all(enum sim_crash how)
@@ -342,6 +378,7 @@ int main(void)
         cmocka_unit_test_teardown(a_partition_that_commits_nothing_is_reported_until_it_does, end),
         cmocka_unit_test_teardown(refused_producers_are_reported_while_they_retry, end),
         cmocka_unit_test_teardown(a_nearly_full_disk_is_a_notice, end),
+        cmocka_unit_test_teardown(a_day_of_growth_that_fills_a_disk_is_a_notice, end),
         cmocka_unit_test_teardown(power_failures_that_spare_a_replica_are_not_reported, end),
         cmocka_unit_test_teardown(a_power_failure_of_all_replicas_is_reported_for_a_day, end),
         cmocka_unit_test_teardown(a_power_failure_takes_nothing_of_class_fsync, end),

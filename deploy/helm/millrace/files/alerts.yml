@@ -51,6 +51,15 @@ groups:
           summary: '{{ $labels.millrace_cluster }}: {{ $labels.directory }} of {{ $labels.instance }} is nearly full'
           description: 'grow the disk; on a node, also reduce retention, or reassign partitions to other nodes'
           runbook: 'runbooks/full-disk.md'
+      - alert: MillraceDiskFilling
+        expr: '(max without (name, severity) (millrace_problem{name="disk_filling"})) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.millrace_cluster }}: a disk of {{ $labels.instance }} will be full within four days'
+          description: 'grow the disk, reduce retention, or move replicas; millrace disk says how much time is left'
+          runbook: 'runbooks/full-disk.md'
       - alert: MillraceDamageFound
         expr: '(millrace_damage_found_total > 0 unless millrace_damage_found_total == millrace_damage_found_total offset 1h) * on (job, instance) group_left (millrace_cluster, millrace_cluster_id) millrace:server:info'
         for: 0m
