@@ -14,7 +14,7 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands',
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
          'quorum', 'restores', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
-         'operations', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
+         'operations', 'questions', 'balance', 'mirror_kafka', 'mirror_old_kafka', 'tiering_s3', 'examples', 'manual',
          'principals', 'sso', 'power_failure', 'dump')
 # Every share includes these: `balance` has found a fault that nothing else did, and `dump` checks the others' logs.
 ALWAYS = ('balance', 'dump')
