@@ -25,6 +25,7 @@ struct copy {
     struct cli target_cli;
     bool other_cluster; /* target_cli owns its arguments and properties */
     bool appends;
+    bool overwrites;
     struct positions positions;
     struct consume *source;
     struct produce target;

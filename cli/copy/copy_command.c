@@ -66,7 +66,8 @@ static bool take_copy_options(struct copy *copy, struct cli *cli)
 {
     struct produce *target = &copy->target;
 
-    copy->appends = arguments_has(&cli->arguments, "append");
+    copy->overwrites = arguments_has(&cli->arguments, "overwrite");
+    copy->appends = copy->overwrites || arguments_has(&cli->arguments, "append");
     if (!find_target_cluster(copy, cli) || !client_properties_read(cli, &copy->source->properties) ||
         !consume_take_positions(cli, false, &copy->positions) || !take_partitioner(copy, cli)) {
         return false;
@@ -133,7 +134,8 @@ static bool choose_partitioner(struct copy *copy, int32_t partition_count, bool 
 
 static bool open_state_file(struct copy *copy, const struct arguments *arguments)
 {
-    static const char *const selecting[] = {"from", "until", "key", "key-base64", "contains", "header", "where"};
+    static const char *const selecting[] = {"from",     "until",  "key",   "key-base64",
+                                            "contains", "header", "where", "overwrite"};
     const struct uuid source = copy->source->routes.topic_id;
     const struct uuid target = copy->target.routes.topic_id;
     struct buffer selection = {0};
@@ -293,6 +295,7 @@ static void report_copy(struct copy *copy, int64_t gained)
     if (copy->superseded > 0) {
         cli_note("%" PRId64 " were left out, because the compacted target has a record of their key that is no older",
                  copy->superseded);
+        cli_hint("to undo such records or tombstones, select their keys and use --overwrite");
     }
 }
 

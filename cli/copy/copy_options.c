@@ -8,6 +8,7 @@ const struct option topic_copy_options[] = {
     {"replicas", 'r', "N", "replication factor of a new target (default: the source's, or another cluster's default)"},
     {"config", 'c', "KEY=VALUE", "a setting of a new target; without VALUE, leave it out" MAY_BE_REPEATED},
     {"append", 0, NULL, "add the records to a target that has others"},
+    {"overwrite", 0, NULL, "like --append, and also replace the newer records and tombstones of a compacted target"},
     {"partitioner", 0, "NAME", "place keys by murmur2_random (Java), consistent_random (librdkafka) or fnv1a_random"},
     {"from", 0, "TIME", "only records from this time on: 2026-12-24T18:30 (UTC), or 1h (ago)"},
     {"until", 0, "TIME", "only records before this time"},

@@ -207,5 +207,6 @@ bool copy_resume(struct copy *copy)
     if (state->producer_id >= 0 && !(await_last_run(copy) && read_target(copy, &state->target, &copy->ends))) {
         return false;
     }
-    return !copy->compacted || offset_list_sum(&state->former) == 0 || read_target(copy, NULL, &state->former);
+    return !copy->compacted || copy->overwrites || offset_list_sum(&state->former) == 0 ||
+           read_target(copy, NULL, &state->former);
 }

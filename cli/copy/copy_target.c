@@ -7,7 +7,6 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
-#define SOURCE_TOPIC_CONFIG 1
 #define COPY_REPLICAS_MAX 1000
 /* Larger batches than a producer's keep a distant cluster busy with the five that may be in flight. */
 #define COPY_BATCH_BYTES 262144
@@ -128,7 +127,7 @@ static bool gather_settings(struct copy *copy, const struct create_topics_respon
     }
     for (int32_t i = 0; known && i < source->configs_count; i++) {
         const struct describe_configs_response_results_configs *config = &source->configs[i];
-        const bool own = config->config_source == SOURCE_TOPIC_CONFIG && !is_listed(REPLICA_KEYS, config->name) &&
+        const bool own = config->config_source == SOURCE_TOPIC && !is_listed(REPLICA_KEYS, config->name) &&
                          (same_replicas || !string_is(config->name, "min.insync.replicas"));
         const bool pinned = copy->other_cluster && is_listed(PINNED_KEYS, config->name) &&
                             !string_equal(config->value, default_value(plain, config->name));

@@ -187,6 +187,10 @@ def restored_records_replace_no_newer_ones(site):
         expect('superseded', superseded, site.json('topic', 'copy', 'saved', 'live', '--append')['superseded'])
     expect('the table', [('a', 'new'), ('b', None), ('c', 'old')],
            sorted((row['key'], row['payload']) for row in site.records('live')))
+    site.run('topic', 'copy', 'saved', 'live', '--overwrite', '--key', 'b')
+    expect('a wrong tombstone', [None, 'old'], [row['payload'] for row in site.records('live', '--key', 'b')])
+    site.run('topic', 'copy', 'live', 'erased', '--where', 'key != "b"')
+    expect('the keys of the others', ['a', 'c'], sorted(row['key'] for row in site.records('erased')))
 
 
 def schemas_follow_their_records(site):
