@@ -504,7 +504,7 @@ const struct command command_table[] = {
     {"topic create", "NAME...", 1, ARGUMENTS_ANY, "Create topics", NULL, topic_create_options, topic_create_examples,
      topic_create_command},
     {"topic ls", "", 0, 0, "List topics", NULL, topic_ls_options, NULL, topic_ls_command},
-    {"topic describe", "NAME...", 1, ARGUMENTS_ANY, "Show the partitions, leaders and replicas of topics", NULL,
+    {"topic describe", "NAME...", 1, ARGUMENTS_ANY, "Show the size, settings, groups and partitions of topics", NULL,
      topic_describe_options, topic_describe_examples, topic_describe_command},
     {"topic set", "NAME KEY=VALUE...", 2, ARGUMENTS_ANY, "Change settings of a topic", NULL, change_options,
      topic_set_examples, topic_set_command},
@@ -541,8 +541,8 @@ const struct command command_table[] = {
     {"group watch", "[NAME...]", 0, ARGUMENTS_ANY, "Show consumer lag every second until interrupted", NULL, NULL, NULL,
      group_watch_command},
     {"group seek", "NAME TOPIC...", 1, ARGUMENTS_ANY, "Reset the offsets of a group that has no members",
-     "Give one of --to, --shift and --copy-from. For all topics, leave out TOPIC: with --copy-from, or\n"
-     "with --all-topics.",
+     "Give one of --to, --shift, --copy-from, --offsets and --from-file. For all topics, leave out TOPIC:\n"
+     "with --copy-from, or with --all-topics. With --from-file, the file names the topics.",
      group_seek_options, group_seek_examples, group_seek_command},
     {"group delete", "NAME...", 1, ARGUMENTS_ANY, "Delete empty groups and their committed offsets", NULL,
      group_delete_options, NULL, group_delete_command},
@@ -801,8 +801,8 @@ const struct command command_table[] = {
      "Missing records that a leader still has are uploaded again. The exit code is 1 if others are missing\n"
      "and have not been given up, or if a read keeps failing. Objects are checked by name and size only.",
      store_repair_options, NULL, store_repair_command},
-    {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, disk_options, NULL,
-     disk_command},
+    {"disk", "", 0, 0, "Show the free space of all log directories, and when they will be full", NULL, disk_options,
+     NULL, disk_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},
     {"config set", "topic NAME | node ID | cluster KEY=VALUE... | group NAME KEY=VALUE...", 2, ARGUMENTS_ANY,

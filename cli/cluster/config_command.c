@@ -11,7 +11,6 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
-
 struct resource {
     int8_t type;
     const char *name; /* "" for the cluster's defaults */

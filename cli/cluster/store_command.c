@@ -3,6 +3,7 @@
 #include "cli/client/confirm.h"
 #include "cli/client/tier_status.h"
 #include "cli/cluster/cluster_commands.h"
+#include "cli/progress/progress_line.h"
 #include "common/tier/ownership.h"
 #include "common/wire/error.h"
 #include "wire/incremental_alter_configs.h"
@@ -413,6 +414,8 @@ int store_backup_command(struct cli *cli)
         }
         const bool ends = complete || session_is_past(cli->session, end_ns);
 
+        progress_line_show((struct progress_sample){"backed up", "partitions", total.backup_stored, total.backup_stored,
+                                                    total.backup_partitions});
         if (ends) {
             backup_print_result(&run, &total, complete);
         }

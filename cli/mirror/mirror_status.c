@@ -2,6 +2,7 @@
 #include "cli/client/cluster.h"
 #include "cli/mirror/mirror_commands.h"
 #include "cli/mirror/mirror_run.h"
+#include "cli/progress/progress_line.h"
 #include "cli/text/text.h"
 #include "cli/text/times.h"
 
@@ -313,6 +314,26 @@ static bool has_losses(const struct mirror_view *view, int64_t age_ms)
     return false;
 }
 
+static void show_catching_up(const struct mirror_view *view)
+{
+    struct progress_sample sample = {"mirrored", "records"};
+    bool known = true;
+
+    for (size_t i = 0; i < view->topic_count; i++) {
+        const struct mirror_figures *figures = &view->topics[i].figures;
+
+        if (view->topics[i].stored->state != MIRROR_PROMOTED) {
+            known = known && figures->copied_records >= 0 && figures->lag_records >= 0;
+            sample.count += figures->copied_records;
+            sample.total += figures->copied_records + figures->lag_records;
+        }
+    }
+    sample.done = sample.count;
+    if (known) {
+        progress_line_show(sample);
+    }
+}
+
 static int show_mirror_status(struct mirror_run *run)
 {
     const bool wait = mirror_has_option(run, "wait");
@@ -357,6 +378,9 @@ static int show_mirror_status(struct mirror_run *run)
         }
         if (last || ferror(stdout)) {
             return good ? EXIT_DONE : EXIT_FAILED;
+        }
+        if (!watch) {
+            show_catching_up(&run->status.view);
         }
         arena_rewind(&run->arena, &mark);
         session_sleep(session, watch ? MIRROR_REFRESH_MS : MIRROR_POLL_MS);

@@ -1,7 +1,10 @@
 /* See backup_download.h. */
 #include "cli/topic/backup_download.h"
 
+#include "cli/client/cluster.h"
+#include "cli/progress/progress_line.h"
 #include "cli/text/text.h"
+#include "common/base/integers.h"
 #include "wire/incremental_alter_configs.h"
 
 #include <inttypes.h>
@@ -39,12 +42,31 @@ static uint64_t download_poll(struct session *session, struct uuid topic_id, str
     if (first == NULL) {
         return 0;
     }
+    download->bytes = (int64_t)progress;
     download->report = first->copies_pending == 0 ? first : NULL;
     return progress - (uint64_t)first->copies_pending - (uint64_t)first->downloads_pending;
 }
 
-void backup_download_await(struct session *session, struct uuid topic_id, struct backup_download *download)
+/* The bytes that all replicas of the topic download together; 0 if that is unknown. */
+static int64_t bytes_to_download(struct session *session, const char *topic, const struct tier_report *report)
 {
+    struct server *node = session_find_node(session);
+    struct partition_totals totals = {0};
+    struct reply reply = {0};
+    const struct metadata_response *body = node != NULL ? cluster_topics(node, &topic, 1, &reply) : NULL;
+
+    if (body != NULL && body->topics_count == 1) {
+        partition_totals_add(&totals, body->topics);
+    }
+    reply_deinit(&reply);
+    return totals.partitions > 0 ? report->copy_bytes / totals.partitions * totals.replicas : 0;
+}
+
+void backup_download_await(struct session *session, const char *topic, struct uuid topic_id,
+                           struct backup_download *download)
+{
+    struct progress_sample sample = {"downloaded"};
+    int64_t bytes_before = INT64_MAX;
     const uint64_t begin_ns = env_now_ns(session->env);
     uint64_t progress_ns = begin_ns;
     uint64_t progress = 0;
@@ -64,6 +86,12 @@ void backup_download_await(struct session *session, struct uuid topic_id, struct
         if (!announced && download->report != NULL && now_ns - begin_ns >= ANNOUNCE_NS) {
             cli_note("the nodes are downloading the backup; they continue if you stop this command");
             announced = true;
+        }
+        bytes_before = download->status.first != NULL ? int64_min(bytes_before, download->bytes) : bytes_before;
+        if (download->report != NULL && progress_line_is_due()) {
+            sample.count = sample.done = download->bytes - bytes_before;
+            sample.total = sample.total > 0 ? sample.total : bytes_to_download(session, topic, download->report);
+            progress_line_show(sample);
         }
         session_sleep(session, POLL_MS);
     }

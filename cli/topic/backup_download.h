@@ -8,7 +8,8 @@
 struct backup_download {
     /* The backups that the partitions get; NULL: the controller has not chosen all of them. It lives in `status`. */
     const struct tier_report *report;
-    bool failing; /* a node's last attempt to download has failed */
+    int64_t bytes; /* that the nodes have downloaded since they started, of any topic */
+    bool failing;  /* a node's last attempt to download has failed */
     struct tier_status status;
 };
 
@@ -18,7 +19,8 @@ const void *tier_change_send(struct server *server, struct tier_change change, b
 
 /* Waits until every partition of the topic has a leader, or until nothing has progressed for --timeout. Fills a zeroed
  * `download`, which needs backup_download_deinit. */
-void backup_download_await(struct session *session, struct uuid topic_id, struct backup_download *download);
+void backup_download_await(struct session *session, const char *topic, struct uuid topic_id,
+                           struct backup_download *download);
 void backup_download_deinit(struct backup_download *download);
 
 /* False after error lines, unless every partition has downloaded the backup that was asked for, and knows the outcomes

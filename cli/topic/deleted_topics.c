@@ -213,7 +213,7 @@ static int undelete_topic(struct server *server, const struct tier_tombstone *to
         const bool copied = topic->records < 0;
 
         if (copied) {
-            backup_download_await(cli->session, result.topic_id, &download);
+            backup_download_await(cli->session, name, result.topic_id, &download);
         }
         print_undeleted(cli, topic, &result, &download);
         if (!cli->json) {

@@ -186,7 +186,7 @@ static bool await_restored(struct cli *cli, int32_t partitions, const struct tie
 {
     struct backup_download download = {0};
 
-    backup_download_await(cli->session, result->topic_id, &download);
+    backup_download_await(cli->session, arguments_value(&cli->arguments, "as"), result->topic_id, &download);
     const bool of_removal = result->preview_count > 0 && result->preview->removal.size > 0;
     const struct restored restored =
         restored_by_report(download.report, of_removal ? result->preview->partitions : partitions);

@@ -353,7 +353,7 @@ static void print_copies(struct cli *cli, const struct tier_backup_status *backu
 
     print_removals(cli, backup);
     if (backup->points_count > 0) {
-        table_init(&table, "COPY-BEFORE PARTITIONS> RECORDS> SIZE> KEPT-UNTIL");
+        table_init(&table, "BACKUP-BEFORE PARTITIONS> OFFSETS> SIZE> KEPT-UNTIL");
         for (int32_t i = 0; i < backup->points_count; i++) {
             table_cell(&table, "%s", copy_time_format(backup->points[i].before_ms, time));
             table_cell(&table, "%" PRId32, backup->points[i].partitions);

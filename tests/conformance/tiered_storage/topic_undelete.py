@@ -139,7 +139,7 @@ class Undelete(LoadedCluster):
         expect('the live records', ['new'] * 3, self.records('ledger'))
 
         await_equal('the newest listed copy', 3, lambda: copies()[0]['records'])
-        expect_in('the description', 'COPY-BEFORE', self.run('topic', 'describe', 'ledger'))
+        expect_in('the description', 'BACKUP-BEFORE', self.run('topic', 'describe', 'ledger'))
         listed = copies()[1]
         self.run('topic', 'restore', 'ledger', '--before', str(listed['before_ms']), '--as', 'listed')
         await_equal('the records of a listed copy', listed['records'], lambda: len(self.records('listed')))
