@@ -155,7 +155,7 @@ foreach(folder
         common/sasl common/trace common/audit common/tls common/wire common/metadata common/config common/rpc
         common/runtime common/oauth common/security common/http common/client
         common/acl/file common/crash
-        common/mirror
+        common/events common/mirror
         common/store common/runtime/store
         common/tier
         common/schema common/schema/avro common/schema/protobuf common/schema/codec common/runtime/schema

@@ -3,7 +3,7 @@
 # path keeps the flags of a release. Packages and the container image do not use this option.
 
 set(LIGHTLY_OPTIMISED
-    audit balance change_preview config http oauth sasl security topic_config
+    audit balance change_preview config events http oauth sasl security topic_config
     console controller controller_api controller_balancer controller_machine controller_state quorum
     cluster kafka_client group_classic group_consumer group_streams lag log_dirs node node_monitor server_admin
     cli cli_access cli_cluster cli_dev cli_diagnose cli_group cli_queue cli_reassignment cli_server cli_tools cli_topic
@@ -56,7 +56,7 @@ foreach(library ${libraries})
         list(FILTER sources EXCLUDE REGEX "/generated/wire/[^/]*$|/other_messages\\.c$")
     endif()
     # Tests link these libraries without the console, and with a controller link of their own.
-    list(FILTER sources EXCLUDE REGEX "/(controller_monitor|controller_link)\\.c$")
+    list(FILTER sources EXCLUDE REGEX "/(controller_monitor|controller_link|event_reports)\\.c$")
     if(sources)
         string(APPEND listing "${library};${sources}\n")
         # An edit may add a name that needs other groups.

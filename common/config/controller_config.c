@@ -114,6 +114,8 @@ static const struct config_definition rows[] = {
                 "Regular expression for the names of topics that cannot be deleted."),
     CONFIG_TEXT("topic.policy.exempt.pattern", LIVE, NULL, NULL,
                 "Regular expression for the names of topics to which only topic.policy.protected.pattern applies."),
+    CONFIG_INT64("event.retention.ms", MS, OWN, "2592000000", 0, INT64_MAX,
+                 "How long the cluster keeps the history of changes that millrace events shows. 0 keeps none."),
     CONFIG_BOOLEAN("console.enable", OWN, "true", "Serve the web console and the HTTP API on the HTTP listener."),
     CONFIG_WORD("console.anonymous.access", OWN | CONFIG_FLAG_ANY_CASE, "auto", console_accesses,
                 "What the console and the HTTP API offer on a cluster without authentication: metrics (health and the "

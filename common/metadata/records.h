@@ -36,6 +36,7 @@ struct record_list {
     struct metadata_record *records;
     size_t count;
     size_t capacity;
+    size_t optional;    /* of the last records: those that are left out if the batch is too large with them */
     uint32_t elections; /* of leaders, that these records say; ... */
     uint32_t unclean;   /* ... of such that may lack acknowledged records */
     uint32_t leaderless; /* partitions that lose their leaders, and get none */

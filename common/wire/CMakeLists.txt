@@ -20,7 +20,7 @@ list(APPEND SCHEMAS # share groups
     share_group_describe share_group_heartbeat share_group_records share_parts share_state_records
     write_share_group_state)
 list(APPEND SCHEMAS mirror)
-list(APPEND SCHEMAS baselines server_setup tier)
+list(APPEND SCHEMAS baselines events server_setup tier)
 
 set(GENERATED ${CMAKE_CURRENT_BINARY_DIR}/generated)
 list(TRANSFORM SCHEMAS REPLACE "(.+)" "${CMAKE_CURRENT_SOURCE_DIR}/schema/\\1.kmsg" OUTPUT_VARIABLE SCHEMA_FILES)

@@ -4,6 +4,7 @@
 
 #include "common/config/monitoring_config.h"
 #include "common/mirror/mirror.h"
+#include "common/rpc/server/apis/event_report.h"
 #include "common/rpc/server/apis/self_report.h"
 #include "common/rpc/server/apis/store_check.h"
 #include "common/rpc/server/audit/audit.h"
@@ -45,7 +46,6 @@ static void list_nodes(struct rpc_request *request, struct describe_cluster_resp
     const size_t count = image_broker_count(machine->image);
     int32_t at = 0;
 
-    api_hold_image(request, api_machine(request)->image);
     response->brokers = arena_need(&request->arena, count, sizeof(*response->brokers));
     for (size_t i = 0; i < count; i++) {
         const struct broker_image *broker = image_broker_at(machine->image, i);
@@ -103,6 +103,7 @@ void api_describe_cluster(struct rpc_request *request)
     const struct describe_cluster_request *body = request->body;
     struct describe_cluster_response *response = request->response;
 
+    api_hold_image(request, machine->image);
     response->cluster_id = string_of(machine->options.cluster_id);
     response->cluster_name = monitoring_config_cluster_name(machine->options.config);
     response->endpoint_type = body->endpoint_type;
@@ -127,6 +128,7 @@ void api_describe_cluster(struct rpc_request *request)
         api_find_problems(machine, &problems);
         rpc_audit_find_problems(request, &problems);
     }
+    rpc_report_events(request, machine->image);
     if (body->include_deleted_topics) {
         response->deleted_topics_count =
             tier_tombstones_list(machine->image, rpc_acl_view(request), &request->arena, &response->deleted_topics);

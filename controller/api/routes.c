@@ -20,6 +20,7 @@
 #include "controller/state/access/session_table.h"
 #include "controller/state/access/user_table.h"
 #include "controller/state/config_table.h"
+#include "controller/state/event_table.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/mirror/mirror_table.h"
 #include "controller/state/nodes/broker_table.h"
@@ -126,8 +127,8 @@ static void prepare_changes(struct decision *decision, struct rpc_request *reque
     }
 }
 
-/* Whoever stores a session can act as any user, as the sender of an Envelope can. */
-static void store_console_session(const struct decision *decision, struct rpc_request *request)
+/* Whoever stores a session can act as any user, as the sender of an Envelope can, and an event can name any user. */
+static void store_for_member(const struct decision *decision, struct rpc_request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
     struct incremental_alter_configs_response *response = request->response;
@@ -135,18 +136,21 @@ static void store_console_session(const struct decision *decision, struct rpc_re
     response->responses_count = 1;
     response->responses = arena_need(decision->arena, 1, sizeof(*response->responses));
     response->responses->resource_name = STRING("");
-    response->responses->error_code =
-        (int16_t)(rpc_request_is_from_member(request) && !request->enveloped
-                      ? session_table_store(decision, body->session_id, body->session_value)
-                      : ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    if (!rpc_request_is_from_member(request) || request->enveloped) {
+        response->responses->error_code = ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    } else if (body->session_id.size > 0) {
+        response->responses->error_code = session_table_store(decision, body->session_id, body->session_value);
+    } else {
+        event_table_add_reported(decision, body->events, (size_t)body->events_count);
+    }
 }
 
 static void incremental_alter_configs(const struct decision *decision, struct rpc_request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
 
-    if (body->session_id.size > 0) {
-        store_console_session(decision, request);
+    if (body->session_id.size > 0 || body->events_count > 0) {
+        store_for_member(decision, request);
         return;
     }
     if (is_about_mirrors(request)) {

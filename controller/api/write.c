@@ -16,6 +16,7 @@
 #include "common/rpc/server/quota/throttling.h"
 #include "common/tier/backup_state.h"
 #include "common/wire/error.h"
+#include "controller/state/event_table.h"
 
 /* Decisions that are made anew on a worker so often; then the loop makes them, which nothing can come between. */
 #define DELIBERATIONS_MAX THRESHOLD("controller.deliberations", 3, 1, 2)
@@ -218,6 +219,17 @@ static void begin(struct api_pending *pending)
     }
 }
 
+/* The events are in the batch of the change, so the history has a change exactly if it is committed. */
+static void add_events(const struct api_pending *pending)
+{
+    struct buffer description = {0};
+
+    if (rpc_audit_describe_decided(pending->request, pending->decision.image, &description)) {
+        event_table_add_change(&pending->decision, (struct string){(const char *)description.data, description.size});
+    }
+    buffer_deinit(&description);
+}
+
 /* A node's pins may be outdated, so a difference refuses the request. It does not prove that a topic is gone. */
 static void decide(struct api_pending *pending)
 {
@@ -233,6 +245,9 @@ static void decide(struct api_pending *pending)
     pending->kind->decide(&pending->decision, request);
     if (first && pending->backup_wait.waiting) {
         pending->first_ids = topic_pins_take(request->api->key, request->body, image, &request->arena);
+    }
+    if (pending->records.count > 0 && !pending->backup_wait.waiting) {
+        add_events(pending);
     }
 }
 

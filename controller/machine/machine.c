@@ -250,6 +250,7 @@ static void lead(void *context)
         return;
     }
     sessions_restart(machine);
+    event_watch_start(machine);
     write_first_records(machine);
     elections_start(machine);
     upkeep_schedule(machine);
@@ -281,6 +282,7 @@ static void on_role(void *context, bool leader, uint64_t term, int32_t leader_id
         sessions_stop(machine);
         elections_stop(machine);
         upkeep_stop(machine);
+        event_watch_stop(machine);
     }
     if (leader) {
         env_at_turn_end(machine->env, &machine->lead_hook);
@@ -347,6 +349,7 @@ static void machine_free(struct machine *machine)
     sessions_stop(machine);
     elections_stop(machine);
     upkeep_stop(machine);
+    event_watch_stop(machine);
     heartbeat_table_deinit(&machine->heartbeats);
     env_timer_stop(machine->env, &machine->orphan_timer);
     env_hook_cancel(&machine->lead_hook);
@@ -384,6 +387,7 @@ enum status machine_create(struct env *env, const struct machine_options *option
     sessions_init(machine);
     elections_init(machine);
     upkeep_init(machine);
+    event_watch_init(machine);
     metadata_log_init(&machine->log, options->log_bytes_max);
     snapshot_cache_init(&machine->snapshots, env);
     observers_init(&machine->observers);
@@ -432,6 +436,7 @@ void machine_close(struct machine *machine, void (*closed)(void *context), void 
     sessions_stop(machine);
     elections_stop(machine);
     upkeep_stop(machine);
+    event_watch_stop(machine);
     env_timer_stop(machine->env, &machine->orphan_timer);
     env_hook_cancel(&machine->lead_hook);
     quorum_status_get(quorum, &machine->closed_status);

@@ -20,6 +20,7 @@
 
 #include "common/batch/record_batch.h"
 #include "common/config/config.h"
+#include "common/events/state_events.h"
 #include "common/metadata/image.h"
 #include "common/metadata/records.h"
 #include "common/sasl/scram.h"
@@ -148,6 +149,18 @@ struct machine {
         bool writing; /* `write` is in flight */
     } upkeep;
 
+    struct event_watch {
+        struct env_timer timer;
+        bool due;             /* the timer runs for a change, and not for the next expiry */
+        struct image *seen;   /* the events up to this image are known; NULL unless this controller is active */
+        struct image *before; /* while that is being compared with this one; else NULL */
+        struct state_comparison comparison;
+        struct arena arena;
+        struct event_list events; /* not written yet */
+        struct machine_write write;
+        bool writing;
+    } event_watch;
+
     struct balancer *balancer; /* controller/balancer's, set by the owner for the request handlers; may be NULL */
     const struct growth_space *space; /* the balancer's, set with it */
     struct store_keeper *keeper; /* likewise controller/store's; NULL without a store */
@@ -262,6 +275,13 @@ void upkeep_init(struct machine *machine);
 /* The metadata changed, or this controller became active: checks at the end of the turn what follows from it. */
 void upkeep_schedule(struct machine *machine);
 void upkeep_stop(struct machine *machine);
+void event_watch_init(struct machine *machine);
+/* This controller became active. */
+void event_watch_start(struct machine *machine);
+/* The metadata is changing. */
+void event_watch_schedule(struct machine *machine);
+/* Also releases its memory. */
+void event_watch_stop(struct machine *machine);
 /* A batch was applied or a heartbeat counted: the session timer runs if there is a session. */
 void sessions_arm(struct machine *machine);
 /* A session ends earlier than the timer expects. */

@@ -131,6 +131,7 @@ void machine_begin(struct machine *machine, struct arena *arena, struct record_l
         .now_ms = env_wall_ms(machine->env),
         .seed = env_random(machine->env),
         .elections_max = elections_max(machine),
+        .batch_bytes_max = machine->options.quorum.entry_bytes_max,
         .dynamic_quorum = machine_members(machine)->lineage != 0,
         .unclean_later = true,
         .now_ns = env_now_ns(machine->env),
@@ -145,6 +146,12 @@ static void draft_batch(const struct decision *decision, struct machine_write *w
 
     write->offset = image_offset(decision->image) + 1;
     record_list_encode(decision->records, decision->now_ms, &write->batch);
+    if (write->batch.size > decision->batch_bytes_max && decision->records->optional > 0) {
+        record_list_truncate(decision->records, decision->records->count - decision->records->optional);
+        decision->records->optional = 0;
+        buffer_clear(&write->batch);
+        record_list_encode(decision->records, decision->now_ms, &write->batch);
+    }
     batch_assign((struct space){write->batch.data, write->batch.size}, write->offset, decision->term);
     status = batch_header_read(buffer_bytes(&write->batch), &header);
     ASSERT(status == STATUS_OK);
@@ -239,6 +246,7 @@ void machine_propose(struct machine *machine, const struct decision *decision, s
     machine->ahead = image_ref(write->after);
     machine->changes++;
     upkeep_schedule(machine);
+    event_watch_schedule(machine);
     machine->tally.elections += decision->records->elections;
     machine->tally.unclean_elections += decision->records->unclean;
     if (may_need_elections(decision->records)) {

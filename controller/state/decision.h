@@ -35,6 +35,7 @@ struct decision {
     int64_t now_ms;              /* wall clock */
     uint64_t seed;               /* random; the same seed decides the same */
     size_t elections_max;        /* partitions that it may change for a node that comes or goes, at least 1 */
+    size_t batch_bytes_max;      /* see `optional` of the records */
     bool dynamic_quorum;         /* the members of the controllers' quorum have changed */
     size_t arena_before;         /* the arena's total when the decision began */
     struct mutation_budget *mutations; /* charged by decisions about topics; NULL: no limit */

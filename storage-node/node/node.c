@@ -21,6 +21,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
+#include "storage-node/cluster/event_reports.h"
 #include "storage-node/cluster/directory_watch.h"
 #include "storage-node/cluster/stall_watch.h"
 #include "storage-node/fetcher/replica_fetcher.h"
@@ -383,6 +384,7 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .image = shard_image,
         .acls = members_acl_settings(config),
         .audit = node->audit,
+        .changes = {event_reports_add, node->event_reports},
         .token_key = config_token_key(config),
         .member_client_ids = {LAG_CLIENT_ID, DEAD_LETTER_CLIENT_ID},
         .quotas = node->gate.quotas,
@@ -531,6 +533,7 @@ enum status node_create(const struct node_options *options, struct node **out, c
     node->gate.quotas = quota_ledger_create();
     node->gate.image = &node->image;
     node_init_budgets(node);
+    node->event_reports = event_reports_create(node->env);
     node->service.shards = memory_alloc_zero(node->service.shard_count, sizeof(*node->service.shards));
     for (uint32_t i = 0; i < node->service.shard_count; i++) {
         node_create_shard(node, i);
@@ -686,6 +689,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
     node_create_watch(node);
     address_delay_init(&node->address_delay, config, env_now_ns(node->env));
     node->service.link = controller_link_create(&node->link_options, &NODE_LINK_HANDLER, node);
+    event_reports_start(node->event_reports, node->service.link, node->link_options.request_timeout_ms);
     node->alter_partition_sender =
         alter_partition_sender_create(node->env, node->id, node->service.link, node->link_options.request_timeout_ms);
     node->place_reports = directory_assignments_create(
@@ -758,6 +762,7 @@ static void node_leave_cluster(void *context)
     node->place_reports = NULL;
     alter_partition_sender_destroy(node->alter_partition_sender);
     node->alter_partition_sender = NULL;
+    event_reports_stop(node->event_reports);
     controller_link_stop(node->service.link, node_stop_watch, node);
 }
 
@@ -929,6 +934,7 @@ void node_destroy(struct node *node)
     if (node->service.link != NULL) {
         controller_link_destroy(node->service.link);
     }
+    event_reports_destroy(node->event_reports);
     stall_watch_destroy(node->stall_watch);
     directory_watch_destroy(node->directory_watch);
     node_drop_strays(node);

@@ -93,6 +93,7 @@ struct node {
     struct list strays;    /* stray_partitions.c: directories that are kept for the operator */
     int64_t restore_seen;   /* the highest restore mark of a log directory at the start; -1: none */
     int64_t restore_marked; /* the lowest mark now */
+    struct event_reports *event_reports;
     struct directory_assignments *place_reports; /* as the next */
     struct alter_partition_sender *alter_partition_sender; /* NULL before the node starts, and when it has stopped */
     struct stall_watch *stall_watch; /* NULL: there is none */

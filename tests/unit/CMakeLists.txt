@@ -17,7 +17,7 @@ foreach(folder
         avro json_schema
         acl
         backup
-        client crash
+        client crash events
         mirror_agent
         mirror_copy
         protobuf

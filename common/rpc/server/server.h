@@ -87,6 +87,8 @@ struct rpc_request {
     struct rpc_counters *tally;
     int32_t envelope_correlation_id;
     bool audited;                 /* an administrative change whose outcome is yet to be recorded (audit.h) */
+    bool logged;                  /* the audit log has admitted the change, and not only the history wants it */
+    void *completion;             /* audit.c's, while it describes the change */
     bool untried;                 /* the handler has not begun the change, so no error leaves its outcome unknown */
     bool restricted_by_forwarder; /* the forwarder applies ACLs to the sender */
     struct rpc_groups *held_groups;   /* the connection's when the request arrived; may be NULL */
@@ -163,6 +165,12 @@ struct rpc_server_options {
     /* Whether `image` has caught up since the start, so that its users and ACLs may be used. NULL: always. */
     bool (*has_caught_up)(void *service);
     struct audit_log *audit;                     /* borrowed; NULL: none */
+    /* Gets the audit log's description of each change that this server has made itself, for the cluster's history. It
+     * is called on any loop or worker, and borrows the description for the call. `note` may be NULL. */
+    struct rpc_change_sink {
+        void (*note)(void *context, struct string description, int64_t time_ms);
+        void *context;
+    } changes;
     /* The client ids with which members call client APIs of this server for their own purposes; unused ones NULL. */
     const char *member_client_ids[2];
     /* Shared by the servers of a process; borrowed. NULL: no quotas apply. Otherwise `image` is needed. */

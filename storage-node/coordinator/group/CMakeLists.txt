@@ -5,7 +5,7 @@ millrace_library(group_coordinator
         protocol_migration.c regex_subscriptions.c share_requests.c share_state_job.c streams_describe.c
         streams_heartbeat.c
         baseline_writes.c baselines.c copied_offsets.c
-        undeleted_offsets.c
+        offset_resets.c undeleted_offsets.c
     LINK mirror group_share group_streams group_consumer group_classic group_base share_coordinator coordinator_runtime
         topic_config metadata wire batch env trace base)
 target_link_libraries(group_coordinator PUBLIC tier)

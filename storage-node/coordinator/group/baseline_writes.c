@@ -121,19 +121,21 @@ void group_baselines_on_commit(struct group_coordinator *groups, struct group *g
                                const struct offset_commit_request *request,
                                const struct offset_commit_response *response)
 {
+    const bool may_delete = request->copied || request->checked;
+
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_commit_request_topics *topic = &request->topics[i];
         const struct baseline *known = baselines_find(&group->baselines, topic->name, topic->topic_id);
         bool commits = false;
 
-        if (known != NULL && !known->ending && !request->copied) {
+        if (known != NULL && !known->ending && !may_delete) {
             continue;
         }
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             if (response->topics[i].partitions[k].error_code != ERROR_NONE) {
                 continue;
             }
-            if (request->copied && topic->partitions[k].committed_offset < 0) {
+            if (may_delete && topic->partitions[k].committed_offset < 0) {
                 (void)baselines_note_deletion(&group->baselines, *groups->service->image, topic->name,
                                               topic->partitions[k].partition_index);
             } else {

@@ -142,7 +142,7 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
     struct offset_commit_response *response = commit->wait->response;
     int16_t *error = &response->topics[commit->topic].partitions[commit->partition].error_code;
     const struct image *image = *commit->groups->service->image;
-    const bool deletes = request->copied && row->committed_offset < 0;
+    const bool deletes = (request->copied || request->checked) && row->committed_offset < 0;
     struct committed_offset offset = {
         .origin = copied_offsets_origin(image, topic->name),
         .partition = row->partition_index,

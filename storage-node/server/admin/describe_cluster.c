@@ -5,6 +5,7 @@
 #include "common/config/monitoring_config.h"
 #include "common/rpc/cluster_rules.h"
 #include "common/rpc/problems.h"
+#include "common/rpc/server/apis/event_report.h"
 #include "common/rpc/server/audit/audit.h"
 #include "common/rpc/server/auth/authorizer.h"
 #include "common/rpc/server/connection_usage.h"
@@ -189,6 +190,7 @@ void handle_describe_cluster(struct rpc_request *request)
     if (body->include_partition_counts) {
         count_partitions(request, shard);
     }
+    rpc_report_events(request, shard->image);
     if (body->include_deleted_topics) {
         response->deleted_topics_count =
             tier_tombstones_list(shard->image, rpc_acl_view(request), &request->arena, &response->deleted_topics);

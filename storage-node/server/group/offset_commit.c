@@ -1,9 +1,14 @@
 /* OffsetCommit: by topic names, from version 10 on by topic ids. */
+#include "common/rpc/server/audit/audit.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/group/offset_resets.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/group/offset_commit.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/group_request.h"
+
+/* The default client id of Kafka's admin client, with which its tools reset offsets. */
+#define ADMIN_CLIENT_PREFIX "adminclient-"
 
 static void commit_refuse(struct rpc_request *request, int16_t error)
 {
@@ -21,11 +26,20 @@ static void commit_refuse(struct rpc_request *request, int16_t error)
 
 static void commit_run(struct group_request *group, int16_t error)
 {
+    struct offset_commit_request *body = group->request->body;
+
+    if (error == ERROR_NONE && body->generation_id_or_member_epoch < 0 && !body->copied) {
+        body->reset = body->reset || string_starts_with(group->request->client_id, STRING(ADMIN_CLIENT_PREFIX));
+        error = offset_resets_examine(group->coordinator, body, group->request->response);
+        if (body->reset) {
+            rpc_audit_note_change(group->request);
+        }
+    }
     if (error != ERROR_NONE) {
         commit_refuse(group->request, error);
         return;
     }
-    group_coordinator_commit(group->coordinator, group->request->body, -1, -1, &group->wait);
+    group_coordinator_commit(group->coordinator, body, -1, -1, &group->wait);
 }
 
 void offset_commit_prepare(struct rpc_request *request, const struct image *image, bool by_id,
@@ -38,7 +52,7 @@ void offset_commit_prepare(struct rpc_request *request, const struct image *imag
     const bool denied = (found != NULL || !by_id) && !rpc_authorize(request, ACL_READ, ACL_TOPIC, name);
 
     offset_commit_response_topics_init(answer);
-    answer->name = topic->name;
+    answer->name = name;
     answer->topic_id = topic->topic_id;
     if (found != NULL) {
         topic->name = topic_image_name(found);

@@ -4,7 +4,8 @@
  *
  *     A1 an acknowledged assignment or setting is in the final metadata, unless another order may have followed it
  *     A2 in the calm spell every reassignment completes, and a removed replica's files are deleted
- *     A3 on idle partitions an order takes effect within ADMIN_BOUND_NS, also after a throttle is removed */
+ *     A3 on idle partitions an order takes effect within ADMIN_BOUND_NS, also after a throttle is removed
+ *     A4 the history has every change of such a setting of a topic, with its former value, and no event twice */
 #include "tests/sim/parts/part_admin.h"
 
 #include "tests/sim/clients/admin_plans.h"
@@ -12,6 +13,7 @@
 #include "common/base/ids.h"
 #include "common/wire/error.h"
 #include "tests/sim/checkers/copies.h"
+#include "tests/sim/checkers/events.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/transactions/transfers.h"
@@ -32,7 +34,7 @@
 SITUATIONS("reassignment accepted", "reassignment cancelled", "reassignment replaced while in progress",
            "preferred leader elected", "node unregistered", "node drained", "min.insync.replicas changed",
            "durability changed", "replica_moved", "idle partitions reassigned", "idle replicas moved to a directory",
-           "query compared with the metadata");
+           "query compared with the metadata", "change of a node in the history");
 
 /* The last order for one partition (`move`) or one key (`setting`). */
 struct promise {
@@ -463,11 +465,20 @@ static void admin_rest(struct scene *scene, void *state)
 static bool admin_audit(struct scene *scene, void *state)
 {
     const struct admin_part *part = state;
+    const struct image *image = peek_image(scene->cluster);
 
     for (size_t i = 0; i < part->promise_count; i++) {
+        const struct admin_setting *setting = &part->promises[i].setting;
+
         if (!part->promises[i].in_doubt) {
-            promise_audit(&part->promises[i], peek_image(scene->cluster), scene->world);
+            promise_audit(&part->promises[i], image, scene->world);
         }
+        if (setting->key[0] != '\0' && setting->type == CONFIG_TOPIC) {
+            events_check_topic_config(scene->world, image, string_of(setting->resource), setting->key);
+        }
+    }
+    if (events_check_reported(scene->world, image)) {
+        sim_reached(scene->world, "change of a node in the history");
     }
     return sim_failure(scene->world) == NULL;
 }

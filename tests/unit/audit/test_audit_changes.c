@@ -47,7 +47,7 @@ static enum change_effect describe(int16_t key, void *body, void *response, char
 
     assert_true(audit_is_change(&request));
     audit_record_begin(&record, NULL);
-    effect = audit_describe_change(&request, &record);
+    effect = audit_describe_change(&request, NULL, &record);
     assert_true(record.text.size < TEXT_MAX);
     for (size_t i = 0; i < record.text.size; i++) {
         text[i] = (char)(record.text.data[i] == '"' ? '\'' : record.text.data[i]);
@@ -211,7 +211,7 @@ static void asking_the_wrong_node_makes_no_large_record(void **state)
         results[i].error_code = ERROR_NOT_COORDINATOR;
     }
     audit_record_begin(&record, NULL);
-    assert_int_equal(audit_describe_change(&request, &record), CHANGE_POSSIBLE);
+    assert_int_equal(audit_describe_change(&request, NULL, &record), CHANGE_POSSIBLE);
     assert_in_range(record.text.size, 16000, 17000);
     buffer_deinit(&record.text);
     arena_deinit(&arena);

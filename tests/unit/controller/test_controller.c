@@ -183,9 +183,10 @@ static void a_broker_that_comes_again_writes_nothing_and_is_heard_of(void **stat
     client_close(&fixture->client);
     client_open(&fixture->client, fixture->cluster, 0);
     assert_int_equal(register_broker(&fixture->client, 1), epoch);
+    assert_int_equal(image_offset(image_of(fixture)), offset);
     /* Longer than whoever has lost his connection may be away. */
     cluster_run_for(fixture->cluster, 1200 * NS_PER_MS);
-    assert_int_equal(image_offset(image_of(fixture)), offset);
+    assert_false(image_broker(image_of(fixture), 1)->fenced);
     /* This connection is the broker's now: its end is known before the session's. */
     assert_int_equal(register_broker(&fixture->client, 1), epoch);
     client_close(&fixture->client);

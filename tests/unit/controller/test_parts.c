@@ -500,6 +500,31 @@ static bool has_one(void *context)
     return ((const struct lone_machine *)context)->outcome_count == 1;
 }
 
+static void optional_records_never_make_a_decision_too_large(void **state)
+{
+    static const char large[5000];
+    struct cluster *cluster = *state;
+    struct lone_machine lone;
+    struct machine_write write = {.done = write_done, .context = &lone};
+    struct arena arena;
+    struct record_list records;
+    struct decision decision;
+
+    lone_open(&lone, cluster);
+    arena_init(&arena, SIZE_MAX / 2);
+    machine_begin(lone.machine, &arena, &records, &decision);
+    decision_set_config(&decision, CONFIG_BROKER, STRING(""), STRING("required"), STRING("1"));
+    decision_set_config(&decision, CONFIG_BROKER, STRING(""), STRING("optional"),
+                        (struct string){large, sizeof(large)});
+    records.optional = 1;
+    machine_propose(lone.machine, &decision, &write);
+    arena_deinit(&arena);
+    cluster_until(cluster, has_one, &lone);
+    assert_int_equal(lone.outcomes[0], STATUS_OK);
+    assert_int_equal(image_config_count(lone.machine->image, CONFIG_BROKER, STRING("")), 1);
+    lone_close(&lone, cluster);
+}
+
 static void what_was_decided_here_is_replayed_once(void **state)
 {
     struct cluster *cluster = *state;
@@ -758,6 +783,7 @@ int main(void)
         TEST(who_needs_a_snapshot_waits_until_a_worker_has_made_it),
         TEST(a_batch_decided_elsewhere_is_passed_over),
         TEST(a_decision_that_is_too_large_fails_alone),
+        TEST(optional_records_never_make_a_decision_too_large),
         TEST(what_was_decided_here_is_replayed_once),
         TEST(a_decision_that_contradicts_itself_fails_alone),
         TEST(a_node_with_more_to_elect_than_an_entry_holds_is_fenced_in_several),

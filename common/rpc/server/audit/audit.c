@@ -19,6 +19,7 @@ struct completion {
     struct audit_record record;
     enum change_effect effect;
     struct env_message stored;
+    int64_t time_ms;
 };
 
 static struct audit_log *log_of(const struct rpc_connection *connection)
@@ -111,20 +112,46 @@ void rpc_audit_closed(const struct rpc_connection *connection, enum status why)
 
 /* --- changes --- */
 
-/* The console has recorded the login, and such a request changes nothing else. */
-static bool stores_console_session(const struct rpc_request *request)
+/* A session of the console, or a node's events: their server has recorded them, and nothing else changes. */
+static bool stores_for_member(const struct rpc_request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
 
     return request->api->key == API_INCREMENTAL_ALTER_CONFIGS && rpc_request_is_from_member(request) &&
-           body->session_id.size > 0 && body->resources_count == 0 && body->mirror_task_count == 0;
+           (body->session_id.size > 0 || body->events_count > 0) && body->resources_count == 0 &&
+           body->mirror_task_count == 0;
+}
+
+void rpc_audit_note_change(struct rpc_request *request)
+{
+    request->audited = request->audited || request->connection->server->options.changes.note != NULL;
+}
+
+bool rpc_audit_describe_decided(const struct rpc_request *request, const struct image *before,
+                                struct buffer *description)
+{
+    const struct audit_actor actor = actor_of(request);
+    struct audit_record record;
+
+    if (!audit_is_change(request) || stores_for_member(request)) {
+        return false;
+    }
+    audit_record_begin(&record, &actor);
+    (void)audit_describe_change(request, before, &record);
+    json_end_object(&record.json);
+    *description = record.text;
+    return true;
 }
 
 bool rpc_audit_begin_change(struct rpc_request *request)
 {
     struct audit_log *log = log_of(request->connection);
 
-    if (log == NULL || !audit_is_change(request) || stores_console_session(request)) {
+    if (!audit_is_change(request) || stores_for_member(request)) {
+        return true;
+    }
+    if (log == NULL) {
+        rpc_audit_note_change(request);
         return true;
     }
     /* A sender that no ACL restricts could as well delete all data, and must be able to repair the cluster. */
@@ -136,6 +163,7 @@ bool rpc_audit_begin_change(struct rpc_request *request)
     }
     if (audit_log_allows_change(log)) {
         request->audited = true;
+        request->logged = true;
         return true;
     }
     trace_warn("change_refused", T_STRING("principal", request->principal), T_TEXT("api", request->api->name));
@@ -146,8 +174,7 @@ bool rpc_audit_begin_change(struct rpc_request *request)
 
 bool rpc_audit_admits(struct rpc_request *request)
 {
-    return log_of(request->connection) == NULL || !request->route->api->audit->by_node ||
-           rpc_audit_begin_change(request);
+    return !request->route->api->audit->by_node || rpc_audit_begin_change(request);
 }
 
 static void record_stored(struct env_message *message)
@@ -157,18 +184,18 @@ static void record_stored(struct env_message *message)
 
 static void submit(struct rpc_request *request)
 {
-    struct completion *completion = request->aside;
+    struct completion *completion = request->completion;
     struct audit_log *log = log_of(request->connection);
     const struct audit_actor actor = actor_of(request);
 
     request->cancel = NULL;
-    if (completion->effect == CHANGE_POSSIBLE) {
+    if (request->logged && completion->effect == CHANGE_POSSIBLE) {
         completion->stored.deliver = record_stored;
         audit_log_submit_change(log, &completion->record, request->env, &completion->stored);
         return;
     }
     /* Any client can repeat a request that fails, so such records are limited like denials. */
-    if (completion->effect == CHANGE_FAILED && audit_log_wants(log, AUDIT_CHANGE_FAILURE, &actor)) {
+    if (request->logged && completion->effect == CHANGE_FAILED && audit_log_wants(log, AUDIT_CHANGE_FAILURE, &actor)) {
         audit_log_submit(log, AUDIT_CHANGE_FAILURE, &completion->record);
     } else {
         buffer_deinit(&completion->record.text);
@@ -176,15 +203,27 @@ static void submit(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
+static void note(const struct completion *completion)
+{
+    const struct rpc_change_sink *sink = &completion->request->connection->server->options.changes;
+    struct buffer closed = {0};
+
+    if (sink->note != NULL && completion->effect == CHANGE_POSSIBLE) {
+        buffer_append(&closed, completion->record.text.data, completion->record.text.size);
+        buffer_append(&closed, "}", 1);
+        sink->note(sink->context, (struct string){(const char *)closed.data, closed.size}, completion->time_ms);
+        buffer_deinit(&closed);
+    }
+}
+
 static void describe(struct rpc_request *request)
 {
-    struct completion *completion = arena_need(&request->arena, 1, sizeof(*completion));
+    struct completion *completion = request->completion;
     const struct audit_actor actor = actor_of(request);
 
-    completion->request = request;
     audit_record_begin(&completion->record, &actor);
-    completion->effect = audit_describe_change(request, &completion->record);
-    request->aside = completion;
+    completion->effect = audit_describe_change(request, NULL, &completion->record);
+    note(completion);
     rpc_request_run_on(request, request->env, submit);
 }
 
@@ -200,6 +239,11 @@ void rpc_audit_complete(struct rpc_request *request)
         rpc_request_run_on(request, request->env, rpc_audit_complete);
         return;
     }
+    struct completion *completion = arena_need(&request->arena, 1, sizeof(*completion));
+
+    completion->request = request;
+    completion->time_ms = env_wall_ms(request->env);
+    request->completion = completion;
     request->audited = false;
     if (request->named > LARGE_ELEMENTS || arena_used(&request->arena) + request->borrowed > LARGE_BYTES) {
         request->cancel = stay;

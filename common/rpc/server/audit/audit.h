@@ -1,5 +1,5 @@
 /* Reports authentications, denials and administrative changes of a server's clients to its audit log
- * (common/audit/audit_log.h), if it has one. */
+ * (common/audit/audit_log.h), if it has one, and describes the changes for the cluster's history. */
 #ifndef RPC_AUDIT_H
 #define RPC_AUDIT_H
 
@@ -14,6 +14,14 @@ void rpc_audit_acl_denial(const struct rpc_request *request, enum acl_operation 
  * change (audit_changes.h), its completion will be recorded, and the response will wait for the record. False: the
  * audit log is stalled, or the sender has used up its part of it, and the request has been refused and completed. */
 bool rpc_audit_begin_change(struct rpc_request *request);
+
+/* For a request that has turned out to be a change only in its handler, on any thread that has it. The history gets it
+ * when it completes. The audit log does not, because it may have to delay or refuse a change. */
+void rpc_audit_note_change(struct rpc_request *request);
+/* For the active controller, on any thread that has the request: fills the empty `description` with that of a change
+ * which is decided on `before`, with the former values. False: the request is no administrative change. */
+bool rpc_audit_describe_decided(const struct rpc_request *request, const struct image *before,
+                                struct buffer *description);
 
 /* For a DescribeCluster request, on any loop: adds a problem if the audit log is stalled. */
 void rpc_audit_find_problems(const struct rpc_request *request, struct problems *problems);

@@ -12,44 +12,30 @@
 #include "common/mirror/mirror.h"
 #include "common/rpc/client_ids.h"
 #include "common/rpc/server/audit/change.h"
-#include "common/sasl/scram.h"
 #include "common/tier/tier.h"
 #include "common/wire/error.h"
 
 #include "wire/add_raft_voter.h"
-#include "wire/alter_client_quotas.h"
 #include "wire/alter_configs.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/alter_replica_log_dirs.h"
-#include "wire/alter_user_scram_credentials.h"
-#include "wire/create_acls.h"
-#include "wire/create_delegation_token.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
-#include "wire/delete_acls.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
 #include "wire/elect_leaders.h"
-#include "wire/expire_delegation_token.h"
 #include "wire/incremental_alter_configs.h"
 #include "wire/offset_commit.h"
 #include "wire/remove_raft_voter.h"
-#include "wire/renew_delegation_token.h"
 #include "wire/unregister_broker.h"
 #include "wire/unregister_controller.h"
 #include "wire/update_features.h"
 #include "wire/write_txn_markers.h"
 
-#include <stdio.h>
-
 /* Failed resources are described only while the list is shorter. Any client can send a huge request that fails, and
  * must not be able to push other records out of the files with it. */
 #define FAILURE_BYTES_MAX ((size_t)16 * 1024)
-#define FINGERPRINT_BYTES 9
 #define FEATURE_UPGRADE 1
-
-/* Like EACH, for the details of a resource, as far as the record has room for them. */
-#define EACH_DETAIL(change, item, array) EACH(item, array) if (has_room(change))
 
 /* What the response says about one resource. */
 struct result {
@@ -58,6 +44,12 @@ struct result {
     int16_t error;
     bool listed;    /* see change_is_first_mention */
     int64_t offset; /* DeleteRecords: the highest that the request names, as an unsigned number so that -1 wins */
+};
+
+/* A resource with configs. */
+struct configured {
+    int8_t type;
+    struct string name;
 };
 
 /* --- results --- */
@@ -70,10 +62,9 @@ static bool result_equal(const void *value, const void *key)
     return a->number == b->number && string_equal(a->name, b->name);
 }
 
-static uint64_t result_hash(const struct result *key)
+uint64_t change_key_hash(struct string name, int64_t number)
 {
-    const uint64_t parts[2] = {key->name.size > 0 ? hash_keyed(key->name.data, key->name.size) : 0,
-                               (uint64_t)key->number};
+    const uint64_t parts[2] = {name.size > 0 ? hash_keyed(name.data, name.size) : 0, (uint64_t)number};
 
     return hash_keyed(parts, sizeof(parts));
 }
@@ -82,7 +73,7 @@ static struct result *result_of(const struct change *change, struct string name,
 {
     const struct result key = {.name = name, .number = number};
 
-    return map_find(&change->results, result_hash(&key), result_equal, &key);
+    return map_find(&change->results, change_key_hash(name, number), result_equal, &key);
 }
 
 bool change_is_first_mention(const struct change *change, struct string name, int64_t number)
@@ -96,7 +87,7 @@ bool change_is_first_mention(const struct change *change, struct string name, in
     return first;
 }
 
-static int16_t error_of(const struct change *change, struct string name, int64_t number)
+int16_t change_error_of(const struct change *change, struct string name, int64_t number)
 {
     const struct result *found = result_of(change, name, number);
 
@@ -107,12 +98,12 @@ static int16_t error_of(const struct change *change, struct string name, int64_t
 void change_note(struct change *change, struct string name, int64_t number, int16_t error)
 {
     const struct result key = {.name = name, .number = number, .error = error};
-    struct result *found = map_find(&change->results, result_hash(&key), result_equal, &key);
+    struct result *found = map_find(&change->results, change_key_hash(name, number), result_equal, &key);
 
     if (found == NULL) {
         found = arena_need(&change->arena, 1, sizeof(*found));
         *found = key;
-        map_insert(&change->results, result_hash(&key), found);
+        map_insert(&change->results, change_key_hash(name, number), found);
     } else if (error == ERROR_NONE) {
         found->error = error;
     }
@@ -145,14 +136,12 @@ static void close_resource(struct change *change)
     }
 }
 
-/* Whether more may be written about the last resource. */
-static bool has_room(const struct change *change)
+bool change_has_room(const struct change *change)
 {
     return !change->failing || change->record->text.size - change->start < FAILURE_BYTES_MAX;
 }
 
-/* Counts a resource and opens its object for further members. False: it is not listed. */
-static bool resource(struct change *change, const char *type, struct string name, int16_t error)
+bool change_outcome(struct change *change, const char *type, struct string name, int16_t error)
 {
     close_resource(change);
     if (error == ERROR_NONE) {
@@ -162,7 +151,7 @@ static bool resource(struct change *change, const char *type, struct string name
     (*(error == ERROR_NONE ? &change->succeeded : change->failing ? &change->failed : &change->unknown))++;
     /* Any client gets an unknown outcome from a node by asking the wrong one about some of the resources. */
     change->failing = change->failing || (change->by_node && error != ERROR_NONE);
-    if (!has_room(change)) {
+    if (!change_has_room(change)) {
         change->omitted++;
         return false;
     }
@@ -178,12 +167,12 @@ static bool resource(struct change *change, const char *type, struct string name
 
 bool change_resource(struct change *change, const char *type, struct string name)
 {
-    return resource(change, type, name, error_of(change, name, 0));
+    return change_outcome(change, type, name, change_error_of(change, name, 0));
 }
 
 static bool partition(struct change *change, struct string topic, int32_t index, int16_t error)
 {
-    const bool listed = resource(change, "Topic", topic, error);
+    const bool listed = change_outcome(change, "Topic", topic, error);
 
     if (listed) {
         json_member_number(change->json, "partition", index);
@@ -194,10 +183,10 @@ static bool partition(struct change *change, struct string topic, int32_t index,
 bool change_partition(struct change *change, struct string topic, int32_t index)
 {
     return (!change->by_node || change_is_first_mention(change, topic, index)) &&
-           partition(change, topic, index, error_of(change, topic, index));
+           partition(change, topic, index, change_error_of(change, topic, index));
 }
 
-static void begin_list(const struct change *change, const char *name)
+void change_list(const struct change *change, const char *name)
 {
     json_name(change->json, name);
     json_begin_array(change->json);
@@ -227,24 +216,52 @@ static bool is_public_config(int8_t resource_type, struct string key)
     return controller_config_dynamic(key) != NULL;
 }
 
-static void setting(const struct change *change, struct string key, const char *operation, struct string value)
+void change_setting(const struct change *change, struct string key, const char *operation, struct string value,
+                    struct string former)
 {
     json_begin_object(change->json);
     audit_record_string(change->record, "name", key);
     json_member_text(change->json, "operation", operation);
     audit_record_string(change->record, "value", value);
+    if (change->before != NULL) {
+        audit_record_string(change->record, "former", former);
+    }
     json_end_object(change->json);
 }
 
 /* `operation` is that of IncrementalAlterConfigs. */
-static void config(const struct change *change, int8_t resource_type, struct string key, int8_t operation,
+static void config(const struct change *change, struct configured resource, struct string key, int8_t operation,
                    struct string value)
 {
     static const char *const operations[] = {"set", "delete", "append", "subtract"};
     const bool known = operation >= 0 && (size_t)operation < ARRAY_COUNT(operations);
+    const bool shown = is_public_config(resource.type, key);
+    const enum config_resource type = (enum config_resource)resource.type;
+    const struct string former =
+        change->before != NULL ? image_config(change->before, type, resource.name, key) : STRING_NULL;
 
-    setting(change, key, known ? operations[operation] : "unknown",
-            value.data == NULL || is_public_config(resource_type, key) ? value : STRING("[hidden]"));
+    change_setting(change, key, known ? operations[operation] : "unknown",
+                   value.data == NULL || shown ? value : STRING("[hidden]"),
+                   former.data == NULL || shown ? former : STRING("[hidden]"));
+}
+
+/* Lists the resource's former configs as deleted, but for those that `replacement` names; it may be NULL. */
+static void dropped_configs(const struct change *change, struct configured resource,
+                            const struct alter_configs_request_resources *replacement)
+{
+    const enum config_resource type = (enum config_resource)resource.type;
+
+    for (size_t i = 0; change->before != NULL && i < image_config_count(change->before, type, resource.name); i++) {
+        const struct string key = image_config_at(change->before, type, resource.name, i).name;
+        bool named = false;
+
+        for (int32_t k = 0; replacement != NULL && k < replacement->configs_count; k++) {
+            named = named || string_equal(replacement->configs[k].name, key);
+        }
+        if (!named && is_public_config(resource.type, key)) {
+            config(change, resource, key, 1, STRING_NULL);
+        }
+    }
 }
 
 static bool config_resource(struct change *change, int8_t type, struct string name)
@@ -255,7 +272,7 @@ static bool config_resource(struct change *change, int8_t type, struct string na
                        : type == CONFIG_BROKER_LOGGER ? "BrokerLogger"
                                                       : "Other";
 
-    return resource(change, text, name, error_of(change, name, type));
+    return change_outcome(change, text, name, change_error_of(change, name, type));
 }
 
 static void alter_configs(struct change *change)
@@ -268,9 +285,14 @@ static void alter_configs(struct change *change)
     }
     EACH(item, body->resources) {
         if (config_resource(change, item->resource_type, item->resource_name)) {
-            begin_list(change, "configs");
+            const struct configured configured = {item->resource_type, item->resource_name};
+
+            change_list(change, "configs");
             EACH_DETAIL(change, entry, item->configs) {
-                config(change, item->resource_type, entry->name, 0, entry->value);
+                config(change, configured, entry->name, 0, entry->value);
+            }
+            if (!change->failing) {
+                dropped_configs(change, configured, item);
             }
             json_end_array(change->json);
         }
@@ -281,7 +303,7 @@ static void alter_configs(struct change *change)
 #define NAME_LIST(change, name, array, field)                              \
     do {                                                                   \
         if (array##_count > 0) {                                           \
-            begin_list(change, name);                                      \
+            change_list(change, name);                                      \
             EACH_DETAIL(change, row, array) {                              \
                 json_begin_object((change)->json);                         \
                 audit_record_string((change)->record, "name", row->field); \
@@ -329,13 +351,14 @@ static void mirror_requests(struct change *change)
         const struct mirror_change_result result =
             i < response->mirror_results_count ? response->mirror_results[i] : (struct mirror_change_result){0};
 
-        if (resource(change, "MirrorLink", body->mirror_changes[i].link, result.error_code)) {
+        if (change_outcome(change, "MirrorLink", body->mirror_changes[i].link, result.error_code)) {
             mirror_change_details(change, &body->mirror_changes[i], result.owner);
         }
     }
     if (body->mirror_task_count > 0 &&
-        resource(change, "MirrorLink", body->mirror_task->link,
-                 response->mirror_task_result_count > 0 ? response->mirror_task_result->error_code : (int16_t)0)) {
+        change_outcome(change, "MirrorLink", body->mirror_task->link,
+                       response->mirror_task_result_count > 0 ? response->mirror_task_result->error_code
+                                                              : (int16_t)0)) {
         json_member_text(change->json, "operation", mirror_task_name(body->mirror_task->kind));
         NAME_LIST(change, "groups", body->mirror_task->groups, text);
     }
@@ -350,7 +373,7 @@ static void tier_request(struct change *change)
     char id[UUID_TEXT_SIZE + 1];
 
     if (body->tier_change_count > 0 &&
-        resource(change, tier_operation_resource(body->tier_change->operation), result.name, result.error_code)) {
+        change_outcome(change, tier_operation_resource(body->tier_change->operation), result.name, result.error_code)) {
         json_member_text(change->json, "operation", tier_operation_name(body->tier_change->operation));
         json_member_text(change->json, "topic_id", uuid_format(body->tier_change->topic_id, id));
         if (!uuid_is_zero(result.topic_id)) {
@@ -369,9 +392,10 @@ static void incremental_alter_configs(struct change *change)
     }
     EACH(item, body->resources) {
         if (config_resource(change, item->resource_type, item->resource_name)) {
-            begin_list(change, "configs");
+            change_list(change, "configs");
             EACH_DETAIL(change, entry, item->configs) {
-                config(change, item->resource_type, entry->name, entry->config_operation, entry->value);
+                config(change, (struct configured){item->resource_type, item->resource_name}, entry->name,
+                       entry->config_operation, entry->value);
             }
             json_end_array(change->json);
         }
@@ -397,12 +421,34 @@ static void create_topics(struct change *change)
             json_member_number(change->json, "replication_factor",
                                topic->assignments_count > 0 ? topic->assignments[0].broker_ids_count
                                                             : topic->replication_factor);
-            begin_list(change, "configs");
+            change_list(change, "configs");
             EACH_DETAIL(change, entry, topic->configs) {
-                config(change, CONFIG_TOPIC, entry->name, 0, entry->value);
+                config(change, (struct configured){CONFIG_TOPIC, topic->name}, entry->name, 0, entry->value);
             }
             json_end_array(change->json);
         }
+    }
+}
+
+/* NULL if the former metadata is not known, or lacks the topic. */
+static const struct topic_image *former_topic(const struct change *change, struct string name)
+{
+    return change->before != NULL && name.size > 0 ? image_topic_by_name(change->before, name) : NULL;
+}
+
+static void former_partitions(const struct change *change, struct string name)
+{
+    if (former_topic(change, name) != NULL) {
+        json_member_number(change->json, "former_partitions", topic_image_partition_count(former_topic(change, name)));
+    }
+}
+
+static void former_replicas(const struct change *change, struct string name, int32_t index)
+{
+    struct partition_image former;
+
+    if (former_topic(change, name) != NULL && topic_image_partition(former_topic(change, name), index, &former)) {
+        json_member_ids(change->json, "former_replicas", former.replicas, former.replica_count);
     }
 }
 
@@ -414,11 +460,20 @@ static void delete_topics(struct change *change)
     char id[UUID_TEXT_SIZE + 1];
 
     EACH(result, response->responses) {
-        if (resource(change, "Topic", result->name, result->error_code) && !uuid_is_zero(result->topic_id)) {
+        if (!change_outcome(change, "Topic", result->name, result->error_code)) {
+            continue;
+        }
+        if (!uuid_is_zero(result->topic_id)) {
             json_member_text(change->json, "topic_id", uuid_format(result->topic_id, id));
             if (body->purge) {
                 json_member_bool(change->json, "purge", true);
             }
+        }
+        if (result->error_code == ERROR_NONE && former_topic(change, result->name) != NULL) {
+            former_partitions(change, result->name);
+            change_list(change, "configs");
+            dropped_configs(change, (struct configured){CONFIG_TOPIC, result->name}, NULL);
+            json_end_array(change->json);
         }
     }
 }
@@ -434,6 +489,7 @@ static void create_partitions(struct change *change)
     EACH(topic, body->topics) {
         if (change_resource(change, "Topic", topic->name)) {
             json_member_number(change->json, "partitions", topic->count);
+            former_partitions(change, topic->name);
         }
     }
 }
@@ -469,11 +525,12 @@ static void alter_partition_reassignments(struct change *change)
         EACH(item, topic->partitions) {
             if (change_partition(change, topic->name, item->partition_index)) {
                 json_member_text(change->json, "operation", item->replicas_count < 0 ? "cancel" : "set");
-                begin_list(change, "replicas");
+                change_list(change, "replicas");
                 EACH_DETAIL(change, replica, item->replicas) {
                     json_number(change->json, *replica);
                 }
                 json_end_array(change->json);
+                former_replicas(change, topic->name, item->partition_index);
             }
         }
     }
@@ -522,7 +579,7 @@ static void alter_replica_log_dirs(struct change *change)
     EACH(directory, body->dirs) {
         EACH(topic, directory->topics) {
             EACH(index, topic->partitions) {
-                if (partition(change, topic->name, *index, error_of(change, topic->name, *index))) {
+                if (partition(change, topic->name, *index, change_error_of(change, topic->name, *index))) {
                     audit_record_string(change->record, "log_dir", directory->path);
                 }
             }
@@ -559,6 +616,9 @@ static void update_features(struct change *change)
     EACH(update, body->feature_updates) {
         if (change_resource(change, "Feature", update->feature)) {
             json_member_number(change->json, "level", update->max_version_level);
+            if (change->before != NULL) {
+                json_member_number(change->json, "former_level", image_feature(change->before, update->feature));
+            }
             json_member_bool(change->json, "downgrade",
                              update->allow_downgrade || update->upgrade_type != FEATURE_UPGRADE);
         }
@@ -570,12 +630,13 @@ static void unregister_broker(struct change *change)
     const struct unregister_broker_request *body = change->body;
     const struct unregister_broker_response *response = change->response;
 
-    (void)resource(change, "Broker", arena_format(&change->arena, "%d", (int)body->broker_id), response->error_code);
+    (void)change_outcome(change, "Broker", arena_format(&change->arena, "%d", (int)body->broker_id),
+                         response->error_code);
 }
 
 static void controller(struct change *change, int32_t id, int16_t error)
 {
-    (void)resource(change, "Controller", arena_format(&change->arena, "%d", (int)id), error);
+    (void)change_outcome(change, "Controller", arena_format(&change->arena, "%d", (int)id), error);
 }
 
 static void add_raft_voter(struct change *change)
@@ -583,8 +644,8 @@ static void add_raft_voter(struct change *change)
     const struct add_raft_voter_request *body = change->body;
     const int16_t error = ((const struct add_raft_voter_response *)change->response)->error_code;
 
-    (void)resource(change, body->make_leader ? "ActiveController" : "Controller",
-                   arena_format(&change->arena, "%d", (int)body->voter_id), error);
+    (void)change_outcome(change, body->make_leader ? "ActiveController" : "Controller",
+                         arena_format(&change->arena, "%d", (int)body->voter_id), error);
 }
 
 static void remove_raft_voter(struct change *change)
@@ -599,233 +660,20 @@ static void unregister_controller(struct change *change)
                ((const struct unregister_controller_response *)change->response)->error_code);
 }
 
-/* --- users, ACLs and quotas --- */
-
-static void credential(struct change *change, struct string user, const char *operation, int8_t mechanism)
-{
-    const bool known = mechanism == SASL_SCRAM_SHA_256 || mechanism == SASL_SCRAM_SHA_512;
-
-    if (change_resource(change, "User", user)) {
-        json_member_text(change->json, "operation", operation);
-        json_member_text(change->json, "mechanism", known ? sasl_mechanism_name((enum sasl_mechanism)mechanism) : NULL);
-    }
-}
-
-static void alter_user_scram_credentials(struct change *change)
-{
-    const struct alter_user_scram_credentials_request *body = change->body;
-    const struct alter_user_scram_credentials_response *response = change->response;
-
-    EACH(result, response->results) {
-        change_note(change, result->user, 0, result->error_code);
-    }
-    /* An oversized request gets one result, for no user. */
-    if (response->results_count == 1 && response->results[0].user.size == 0) {
-        change_note_whole(change, response->results[0].error_code);
-    }
-    EACH(deletion, body->deletions) {
-        credential(change, deletion->name, "delete", deletion->mechanism);
-    }
-    EACH(upsertion, body->upsertions) {
-        credential(change, upsertion->name, "set", upsertion->mechanism);
-    }
-}
-
-static bool acl(struct change *change, const struct acl *item, int16_t error)
-{
-    const bool listed = resource(change, acl_resource_type_name(item->resource_type), item->name, error);
-
-    if (listed) {
-        json_member_text(change->json, "pattern", acl_pattern_type_name(item->pattern_type));
-        audit_record_string(change->record, "principal", item->principal);
-        audit_record_string(change->record, "host", item->host);
-        json_member_text(change->json, "operation", acl_operation_name(item->operation));
-        json_member_text(change->json, "permission", acl_permission_name(item->permission));
-    }
-    return listed;
-}
-
-static void create_acls(struct change *change)
-{
-    const struct create_acls_request *body = change->body;
-    const struct create_acls_response *response = change->response;
-
-    EACH(result, response->results) {
-        change_note(change, STRING_NULL, result - response->results, result->error_code);
-    }
-    EACH(item, body->creations) {
-        (void)acl(change,
-                  &(struct acl){item->resource_name, item->principal, item->host, item->resource_type,
-                                item->resource_pattern_type, item->operation, item->permission_type},
-                  error_of(change, STRING_NULL, item - body->creations));
-    }
-}
-
-/* Lists the ACLs that were deleted, and the filters that have an error. */
-static void delete_acls(struct change *change)
-{
-    const struct delete_acls_request *body = change->body;
-    const struct delete_acls_response *response = change->response;
-
-    EACH(result, response->filter_results) {
-        change_note(change, STRING_NULL, result - response->filter_results, result->error_code);
-        EACH(item, result->matching_acls) {
-            (void)acl(change,
-                      &(struct acl){item->resource_name, item->principal, item->host, item->resource_type,
-                                    item->pattern_type, item->operation, item->permission_type},
-                      item->error_code);
-        }
-    }
-    EACH(item, body->filters) {
-        const struct acl filter = {item->resource_name_filter, item->principal_filter,    item->host_filter,
-                                   item->resource_type_filter, item->pattern_type_filter, item->operation,
-                                   item->permission_type};
-        const int16_t error = error_of(change, STRING_NULL, item - body->filters);
-
-        if ((error != ERROR_NONE || change->error != ERROR_NONE) && acl(change, &filter, error)) {
-            json_member_bool(change->json, "filter", true);
-        }
-    }
-}
-
-/* The sum over an entity's parts identifies it, whatever their order. */
-static uint64_t entity_part_hash(struct string type, struct string name)
-{
-    const struct result typed = {.name = type, .number = name.data != NULL};
-
-    return result_hash(&(struct result){.name = name, .number = (int64_t)result_hash(&typed)});
-}
-
-static void quota(struct change *change, const struct alter_client_quotas_request_entries *entry)
-{
-    char value[32];
-
-    begin_list(change, "entity");
-    EACH_DETAIL(change, part, entry->entity) {
-        json_begin_object(change->json);
-        audit_record_string(change->record, "type", part->entity_type);
-        audit_record_string(change->record, "name", part->entity_name);
-        json_end_object(change->json);
-    }
-    json_end_array(change->json);
-    begin_list(change, "configs");
-    EACH_DETAIL(change, op, entry->ops) {
-        (void)snprintf(value, sizeof(value), "%.15g", op->value);
-        setting(change, op->key, op->remove ? "delete" : "set", op->remove ? STRING_NULL : string_of(value));
-    }
-    json_end_array(change->json);
-}
-
-static void alter_client_quotas(struct change *change)
-{
-    const struct alter_client_quotas_request *body = change->body;
-    const struct alter_client_quotas_response *response = change->response;
-
-    EACH(result, response->entries) {
-        uint64_t entity = 0;
-
-        EACH(part, result->entity) {
-            entity += entity_part_hash(part->entity_type, part->entity_name);
-        }
-        change_note(change, STRING_NULL, (int64_t)entity, result->error_code);
-    }
-    EACH(entry, body->entries) {
-        uint64_t entity = 0;
-
-        EACH(part, entry->entity) {
-            entity += entity_part_hash(part->entity_type, part->entity_name);
-        }
-        if (resource(change, "ClientQuota", STRING_NULL, error_of(change, STRING_NULL, (int64_t)entity))) {
-            quota(change, entry);
-        }
-    }
-}
-
-/* --- delegation tokens --- */
-
-/* Renewals and expirations name a token only by its HMAC, which is its password. A one-way fingerprint links their
- * records to that of the creation. */
-static void token(struct change *change, struct string id, struct bytes hmac, int64_t expiry_ms, int16_t error)
-{
-    char text[2 * FINGERPRINT_BYTES + 1];
-    struct scram_key digest;
-
-    /* The first resource always has room. */
-    (void)resource(change, "DelegationToken", id.size > 0 ? id : STRING_NULL, error);
-    if (hmac.size > 0) {
-        scram_hmac(SASL_SCRAM_SHA_256, bytes_of_string(STRING("audit")), hmac, &digest);
-        for (size_t i = 0; i < FINGERPRINT_BYTES; i++) {
-            (void)snprintf(text + 2 * i, 3, "%02x", digest.data[i]);
-        }
-        json_member_text(change->json, "fingerprint", text);
-    }
-    if (error == ERROR_NONE) {
-        json_member_number(change->json, "expiry_ms", expiry_ms);
-    }
-}
-
-static struct string principal_of(struct change *change, struct string type, struct string name)
-{
-    return name.size > 0 ? arena_format(&change->arena, "%.*s:%.*s", STRING_ARGS(type), STRING_ARGS(name))
-                         : STRING_NULL;
-}
-
-static void create_delegation_token(struct change *change)
-{
-    const struct create_delegation_token_request *body = change->body;
-    const struct create_delegation_token_response *response = change->response;
-
-    token(change, response->token_id, response->hmac, response->expiry_timestamp_ms, response->error_code);
-    audit_record_string(change->record, "owner",
-                        response->error_code == ERROR_NONE
-                            ? principal_of(change, response->principal_type, response->principal_name)
-                            : principal_of(change, body->owner_principal_type, body->owner_principal_name));
-    begin_list(change, "renewers");
-    EACH_DETAIL(change, renewer, body->renewers) {
-        json_string(change->json, principal_of(change, renewer->principal_type, renewer->principal_name));
-    }
-    json_end_array(change->json);
-}
-
-static void renew_delegation_token(struct change *change)
-{
-    const struct renew_delegation_token_request *body = change->body;
-    const struct renew_delegation_token_response *response = change->response;
-
-    token(change, STRING_NULL, body->hmac, response->expiry_timestamp_ms, response->error_code);
-}
-
-static void expire_delegation_token(struct change *change)
-{
-    const struct expire_delegation_token_request *body = change->body;
-    const struct expire_delegation_token_response *response = change->response;
-
-    token(change, STRING_NULL, body->hmac, response->expiry_timestamp_ms, response->error_code);
-}
-
 /* --- the kinds --- */
-
-#define VALIDATES(api) .validate_only = offsetof(struct api##_request, validate_only)
 
 const struct audit_kind NOT_AUDITED = {0};
 const struct audit_kind AUDIT_CREATE_TOPICS = {.describe = create_topics, VALIDATES(create_topics)};
 const struct audit_kind AUDIT_DELETE_TOPICS = {.describe = delete_topics};
 const struct audit_kind AUDIT_DELETE_RECORDS = {.describe = delete_records, .by_node = true};
 const struct audit_kind AUDIT_WRITE_TXN_MARKERS = {.describe = write_txn_markers, .by_node = true};
-const struct audit_kind AUDIT_CREATE_ACLS = {.describe = create_acls};
-const struct audit_kind AUDIT_DELETE_ACLS = {.describe = delete_acls};
 const struct audit_kind AUDIT_ALTER_CONFIGS = {.describe = alter_configs, VALIDATES(alter_configs)};
 const struct audit_kind AUDIT_ALTER_REPLICA_LOG_DIRS = {.describe = alter_replica_log_dirs, .by_node = true};
 const struct audit_kind AUDIT_CREATE_PARTITIONS = {.describe = create_partitions, VALIDATES(create_partitions)};
-const struct audit_kind AUDIT_CREATE_DELEGATION_TOKEN = {.describe = create_delegation_token};
-const struct audit_kind AUDIT_RENEW_DELEGATION_TOKEN = {.describe = renew_delegation_token};
-const struct audit_kind AUDIT_EXPIRE_DELEGATION_TOKEN = {.describe = expire_delegation_token};
 const struct audit_kind AUDIT_ELECT_LEADERS = {.describe = elect_leaders};
 const struct audit_kind AUDIT_INCREMENTAL_ALTER_CONFIGS =
     {.describe = incremental_alter_configs, VALIDATES(incremental_alter_configs)};
 const struct audit_kind AUDIT_ALTER_PARTITION_REASSIGNMENTS = {.describe = alter_partition_reassignments};
-const struct audit_kind AUDIT_ALTER_CLIENT_QUOTAS = {.describe = alter_client_quotas, VALIDATES(alter_client_quotas)};
-const struct audit_kind AUDIT_ALTER_USER_SCRAM_CREDENTIALS = {.describe = alter_user_scram_credentials};
 const struct audit_kind AUDIT_UPDATE_FEATURES = {.describe = update_features, VALIDATES(update_features)};
 const struct audit_kind AUDIT_UNREGISTER_BROKER = {.describe = unregister_broker};
 const struct audit_kind AUDIT_ADD_RAFT_VOTER = {.describe = add_raft_voter};
@@ -859,10 +707,12 @@ static const char *outcome_of(const struct change *change)
     return "failure";
 }
 
-enum change_effect audit_describe_change(const struct rpc_request *request, struct audit_record *record)
+enum change_effect audit_describe_change(const struct rpc_request *request, const struct image *before,
+                                         struct audit_record *record)
 {
     struct change change = {.body = request->body,
                             .response = request->response,
+                            .before = before,
                             .record = record,
                             .json = &record->json,
                             .by_node = request->route->api->audit->by_node,
@@ -878,7 +728,7 @@ enum change_effect audit_describe_change(const struct rpc_request *request, stru
     if (request->by_token) {
         json_member_bool(change.json, "delegation_token", true);
     }
-    begin_list(&change, "resources");
+    change_list(&change, "resources");
     change.start = record->text.size;
     request->route->api->audit->describe(&change);
     close_resource(&change);

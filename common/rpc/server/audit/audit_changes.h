@@ -32,7 +32,8 @@ enum change_effect {
 /* Whether the decoded request asks for an administrative change. One with validate_only does not. */
 bool audit_is_change(const struct rpc_request *request);
 /* Adds the API, the resources and the outcome of a change whose response is filled. Never adds a secret, or an error
- * message, which could quote one. */
-enum change_effect audit_describe_change(const struct rpc_request *request, struct audit_record *record);
+ * message, which could quote one. Adds the former values from `before`, unless that is NULL. */
+enum change_effect audit_describe_change(const struct rpc_request *request, const struct image *before,
+                                         struct audit_record *record);
 
 #endif

@@ -1,4 +1,4 @@
-/* What audit_changes.c and audit_groups.c share in order to describe a change. Internal to this folder. */
+/* What the files audit_*.c share in order to describe a change. Internal to this folder. */
 #ifndef RPC_AUDIT_CHANGE_H
 #define RPC_AUDIT_CHANGE_H
 
@@ -9,9 +9,16 @@
 #define EACH(item, array)                                                                          \
     for (const __typeof__(*(array)) *(item) = (array); array##_count > 0 && (item) < (array) + array##_count; (item)++)
 
+/* Like EACH, for the details of a resource, as far as the record has room for them. */
+#define EACH_DETAIL(change, item, array) EACH(item, array) if (change_has_room(change))
+
+/* For the audit_kind of an API with validate_only. */
+#define VALIDATES(api) .validate_only = offsetof(struct api##_request, validate_only)
+
 struct change {
     const void *body;
     const void *response;
+    const struct image *before; /* the metadata that has the former values; may be NULL */
     struct audit_record *record;
     struct json_writer *json;
     struct arena arena;
@@ -38,5 +45,17 @@ bool change_is_first_mention(const struct change *change, struct string name, in
 bool change_resource(struct change *change, const char *type, struct string name);
 /* Likewise for a partition. */
 bool change_partition(struct change *change, struct string topic, int32_t index);
+/* Like change_resource, with an error that the caller has found. */
+bool change_outcome(struct change *change, const char *type, struct string name, int16_t error);
+/* The noted error; ERROR_NONE if there is none. */
+int16_t change_error_of(const struct change *change, struct string name, int64_t number);
+uint64_t change_key_hash(struct string name, int64_t number);
+/* Whether more may be written about the last resource. */
+bool change_has_room(const struct change *change);
+/* Opens a member that is an array. */
+void change_list(const struct change *change, const char *name);
+/* An element of "configs". `former` is written only if the former metadata is known. */
+void change_setting(const struct change *change, struct string key, const char *operation, struct string value,
+                    struct string former);
 
 #endif
