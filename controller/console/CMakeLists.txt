@@ -9,7 +9,7 @@ millrace_library(console
         sample/queue_counts.c sample/survey_queues.c sample/survey_trends.c
         api/decoding.c api/fetch.c api/schemas.c api/subjects.c
         api/mirror_changes.c api/mirrors.c sample/mirror_rows.c
-        api/deleted_topics.c
+        api/deleted_topics.c api/reset/last_reset.c api/reset/reset.c sample/event_rows.c
         sample/catalog.c sample/journal.c sample/link.c sample/positions.c sample/pulse.c sample/rows.c
         sample/survey.c sample/survey_coordinators.c sample/table.c sample/sampler.c
     LINK change_preview kafka_client http rpc runtime security config topic_config metadata audit batch wire json metrics trace base

@@ -141,6 +141,33 @@ const quickBalancer = () =>
             .join(" "),
     );
 
+async function resetAppliesItsPreview(tab, cluster) {
+    await cluster.run("topic create bound -p 1");
+    await cluster.run("produce bound", lines(10, String));
+    await cluster.run("group seek binder bound --to 5 --yes");
+    const committed = async () => (await cluster.get("group/offsets?id=binder")).items[0].committed;
+    const preview = async (text) => {
+        await tab.press("Preview");
+        await tab.see(text);
+        await sleep(READING_MS);
+    };
+    await tab.go("group?id=binder");
+    await tab.press("Reset offsets");
+    await tab.fill({ "Reset to": "latest" });
+    await preview("skip 5 records");
+    await cluster.run("group seek binder bound --to 7 --yes");
+    tab.expected = /status of 409/;
+    await tab.button("Reset offsets", tab.dialog).click();
+    await tab.see("have changed since the preview", tab.dialog);
+    await preview("skip 3 records");
+    await cluster.run("produce bound", lines(1000, String));
+    await tab.submit("Reset offsets");
+    assert.equal(await committed(), 10);
+    await tab.go("topics");
+    await cluster.run("group delete binder --yes");
+    await cluster.run("topic delete bound --yes");
+}
+
 async function resetAndDelete(tab, cluster) {
     await cluster.run("topic create replay -p 1");
     await cluster.run("produce replay", lines(100, String));
@@ -161,8 +188,11 @@ async function resetAndDelete(tab, cluster) {
     assert.equal(await committed(), 100);
     await sleep(READING_MS);
     await tab.submit("Reset offsets");
+    await tab.page.evaluate(() => localStorage.clear());
+    await tab.page.reload();
     await tab.press("Undo the reset");
-    await tab.see("millrace group seek --offsets 0=100 replayer replay", tab.dialog);
+    await tab.see("read 0 records again and skip 30", tab.dialog);
+    await tab.inspect("undo-reset");
     await tab.submit("Return to them");
     assert.equal(await committed(), 100);
     await cluster.run("group seek --offsets 0=70 replayer replay --yes");
@@ -176,6 +206,9 @@ async function resetAndDelete(tab, cluster) {
     await tab.see("Delete group replayer?");
     await tab.submit("Delete group");
     await omits(cluster, "group ls", /replayer/);
+    await tab.go("events?search=replayer");
+    await tab.see("was reset in partition 0 of replay from offset 100 to offset 70");
+    await tab.inspect("events-of-a-group");
     await cluster.run("topic delete replay --yes");
 }
 
@@ -260,6 +293,7 @@ export const changeTests = {
     "produce a message and a tombstone": inTab(world, produce),
     "a toast outlasts the timer of the previous one": inTab(world, toastStays),
     "reset offsets after a preview, and delete the group": inTab(world, resetAndDelete),
+    "a reset applies its preview, or is refused": inTab(world, resetAppliesItsPreview),
     "the balancer shows its steps with their reasons": inTab(quickBalancer, balancerSteps),
     "a queue shows its counts, is reset and deleted": inTab(world, queueLife),
     "delete the offsets of a topic that a running group has left": inTab(world, abandonedTopic),

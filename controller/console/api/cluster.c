@@ -2,6 +2,7 @@
 #include "common/rpc/directory_problems.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
+#include "controller/console/sample/event_rows.h"
 #include "wire/alter_partition_reassignments.h"
 
 #include <inttypes.h>
@@ -78,8 +79,7 @@ static struct node_row describe_node(struct request *request, const struct catal
         row.disk_state = STRING_NULL;
     }
     if (node->fenced) {
-        row.down_since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);
-        sampler_unlock(request->service->sampler);
+        row.down_since = event_rows_down_since(request->loop.image, node->id);
     }
     for (size_t i = 0; i < catalog->survey->disks->count; i++) {
         const struct disk_row *disk = table_row(catalog->survey->disks, i);

@@ -70,6 +70,7 @@ void delete_group(struct request *request);
 void list_group_offsets(struct request *request);
 void delete_group_offsets(struct request *request);
 void reset_group_offsets(struct request *request);
+void get_last_reset(struct request *request);
 
 /* queue/resolve.c */
 void return_dead_letter(struct request *request);

@@ -3,6 +3,7 @@
 #include "common/rpc/verdict.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/clock.h"
+#include "controller/console/sample/event_rows.h"
 
 #include <inttypes.h>
 
@@ -22,12 +23,9 @@ struct overview {
     int64_t nodes_online;
 };
 
-static struct table *events_of(struct request *request)
+static struct table *events_of(struct request *request, size_t limit)
 {
-    struct table *events = journal_events(sampler_lock_journal(request->service->sampler), request->scratch);
-
-    sampler_unlock(request->service->sampler);
-    return events;
+    return event_rows_read(request->loop.image, &request->viewer, limit, request->scratch);
 }
 
 static void add_work(const struct overview *overview, const char *kind, const char *link, struct string text)
@@ -141,8 +139,7 @@ static void add_line(struct request *request, struct table *table, const struct 
 
     row.target = node >= 0 ? arena_format(request->arena, "%d", node) : STRING_NULL;
     if (listed_problem_is(problem, PROBLEM_NODE_FENCED)) {
-        row.since = journal_down_since(sampler_lock_journal(request->service->sampler), node);
-        sampler_unlock(request->service->sampler);
+        row.since = event_rows_down_since(request->loop.image, node);
     } else if (listed_problem_is(problem, PROBLEM_CONTROLLER_UNREACHABLE)) {
         row.since = last_contact_of(request_pulse(request), problem->subject.server_id);
     }
@@ -298,7 +295,7 @@ static void write_lists(const struct overview *overview)
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
         {"fullest_disks", disks_of(request), "used_percent", HOT_SPOTS, SIGHT_CLUSTER},
         {"busiest_clients", survey->clients, "bytes_per_second", HOT_SPOTS, SIGHT_CLUSTER},
-        {"events", events_of(request), NULL, EVENTS_SHOWN, SIGHT_CLUSTER},
+        {"events", events_of(request, EVENTS_SHOWN), NULL, EVENTS_SHOWN, SIGHT_CLUSTER},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
@@ -345,5 +342,5 @@ void get_series(struct request *request)
 
 void list_events(struct request *request)
 {
-    respond_list(request, events_of(request), STRING_NULL);
+    respond_list(request, events_of(request, SIZE_MAX), STRING_NULL);
 }

@@ -22,13 +22,6 @@ static bool may_describe_topics(const struct acl_view *acls, struct texts topics
     return true;
 }
 
-static bool event_is_visible(const void *row, const struct acl_view *acls)
-{
-    const struct event_row *event = row;
-
-    return event->topic.size == 0 || may_describe(acls, ACL_TOPIC, event->topic);
-}
-
 static bool disk_is_of_node(const void *row, struct string node)
 {
     char id[24];
@@ -150,13 +143,16 @@ static const struct column event_columns[] = {
     COLUMN(event, id, COUNT, USER),
     COLUMN(event, time, COUNT, USER),
     COLUMN(event, severity, TEXT, USER),
+    COLUMN(event, kind, TEXT, USER),
     COLUMN(event, text, NAME, USER),
+    COLUMN(event, user, NAME, USER),
+    COLUMN(event, address, NAME, USER),
+    COLUMN(event, client_id, NAME, USER),
     COLUMN(event, link, TEXT, USER),
     COLUMN(event, target, TEXT, USER),
     {0},
 };
-const struct row_type event_rows = {
-    .size = sizeof(struct event_row), .columns = event_columns, .visible = event_is_visible};
+const struct row_type event_rows = {.size = sizeof(struct event_row), .columns = event_columns};
 
 static const struct column work_columns[] = {
     COLUMN(work, kind, TEXT, USER),

@@ -18,10 +18,13 @@ struct event_row {
     int64_t id;
     int64_t time;
     struct string severity;
+    struct string kind;
     struct string text;
+    struct string user; /* null if nobody has asked for it, like the next two */
+    struct string address;
+    struct string client_id;
     struct string link;
     struct string target;
-    struct string topic; /* that the text names, or empty; not shown */
 };
 extern const struct row_type event_rows;
 

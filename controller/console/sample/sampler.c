@@ -115,22 +115,11 @@ static bool wait_until(struct sampler *sampler, int64_t until_ms)
            pthread_cond_clockwait(&sampler->changed, &sampler->lock, CLOCK_MONOTONIC, &until) == 0;
 }
 
-static void add_events(struct sampler *sampler, const struct loop_view *before, const struct loop_view *view)
-{
-    if (before->image != NULL && before->active != view->active) {
-        journal_add_election(&sampler->journal, view->active, clock_wall_ms());
-    }
-    if (before->image != NULL && before->image != view->image) {
-        journal_compare(&sampler->journal, before->image, view->image, clock_wall_ms());
-    }
-}
-
 /* This thread alone replaces `pulse`, so it reads that without the lock. The same holds for `survey` below. */
 static void *run_pulses(void *context)
 {
     struct sampler *sampler = context;
     struct link *link = link_create(sampler->options.links);
-    struct loop_view before = {0};
     bool awake = false;
 
     http_thread_in_background("console-pulse");
@@ -142,7 +131,6 @@ static void *run_pulses(void *context)
                                   : pulse_create_empty();
 
         pthread_mutex_lock(&sampler->lock);
-        add_events(sampler, &before, &view);
         if (pulse->taken_ms != 0) {
             journal_add_point(&sampler->journal, pulse->measures, clock_wall_ms());
         }
@@ -153,10 +141,8 @@ static void *run_pulses(void *context)
         }
         awake = clock_now_ms() < sampler->pulses.until_ms;
         pthread_mutex_unlock(&sampler->lock);
-        image_unref(before.image);
-        before = view;
+        image_unref(view.image);
     }
-    image_unref(before.image);
     link_destroy(link);
     return NULL;
 }

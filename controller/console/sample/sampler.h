@@ -1,6 +1,6 @@
-/* The console's knowledge of the cluster, and the two threads that keep it current. One compares metadata images each
- * second for the journal. Pulses and surveys are taken only from the first sampler_wake until SAMPLER_AWAKE_MS after
- * the last, so nodes pay nothing for a console that nobody uses. Thread-safe between sampler_start and sampler_stop. */
+/* The console's knowledge of the cluster, and the two threads that keep it current. Pulses and surveys are taken only
+ * from the first sampler_wake until SAMPLER_AWAKE_MS after the last, so nodes pay nothing for a console that nobody
+ * uses. Thread-safe between sampler_start and sampler_stop. */
 #ifndef CONSOLE_SAMPLER_H
 #define CONSOLE_SAMPLER_H
 

@@ -1,4 +1,4 @@
-// The metadata changes that this controller has seen.
+// The cluster's history of changes.
 import { source } from "../../api/client";
 import type { Schema } from "../../api/types";
 import { linkHref } from "../../shell/address";
@@ -6,7 +6,7 @@ import { capitalize, dateTime } from "../../text/format";
 import { type Columns, List } from "../../ui/list";
 import { Page } from "../../ui/page";
 import { Status } from "../../ui/status";
-import { Sentence } from "../../ui/text";
+import { Sentence, Text } from "../../ui/text";
 
 export function EventText({ event }: { event: Schema<"Event"> }) {
     const warning = event.severity === "warning";
@@ -20,9 +20,24 @@ export function EventText({ event }: { event: Schema<"Event"> }) {
     );
 }
 
+/** Without authentication every user is ANONYMOUS, and only the address and the client tell who it was. */
+function Actor({ event: { user, address, client_id } }: { event: Schema<"Event"> }) {
+    const name = user === "User:ANONYMOUS" ? undefined : user?.replace(/^User:/, "");
+    const origin = [client_id, address].filter(Boolean).join(" at ");
+    return (
+        <>
+            {name && <Text value={name} />}{" "}
+            <span class="muted">
+                <Text value={origin} />
+            </span>
+        </>
+    );
+}
+
 const COLUMNS: Columns<"/events"> = [
     { title: "Time", sort: "id", cell: ({ time }) => <span class="muted">{dateTime(time)}</span> },
     { title: "Event", kind: "wrap", cell: (event) => <EventText event={event} /> },
+    { title: "By", sort: "user", kind: "wrap", cell: (event) => <Actor event={event} /> },
 ];
 
 export const Events = () => (
@@ -34,7 +49,7 @@ export const Events = () => (
             rowKey={(event) => event.id}
             sort="id"
             order="desc"
-            empty="Nothing has changed since this controller started."
+            empty="The cluster has no events that you may see."
         />
     </Page>
 );

@@ -16,7 +16,7 @@ import { GroupState } from "./groups";
 import { lagCaveats, lagText, lagTimeText } from "./lag";
 import { Partitions } from "./partitions";
 import { ResetOffsets } from "./reset";
-import { lastReset, UndoReset } from "./undo_reset";
+import { UndoReset } from "./undo_reset";
 
 type Detail = Schema<"GroupDetail">;
 type Member = Schema<"Member">;
@@ -55,7 +55,6 @@ function DeleteGroup({ id, share, onClose }: { id: string; share: boolean } & Cl
 export function Actions({ id, detail }: { id: string; detail: Detail }) {
     const { operations, members, group } = detail;
     const unread = group.type === "share" ? [] : unreadTopics(detail);
-    const reset = lastReset(id);
     const active = members.length > 0 ? "A group with members cannot be deleted. Stop its consumers first." : undefined;
     return (
         <>
@@ -67,11 +66,7 @@ export function Actions({ id, detail }: { id: string; detail: Detail }) {
                     {(close) => <DeleteOffsets id={id} topics={unread} onClose={close} />}
                 </Action>
             )}
-            {reset && (
-                <Action label="Undo the reset" refusal={aclRefusal(operations, "Read", "this group")}>
-                    {(close) => <UndoReset reset={reset} onClose={close} />}
-                </Action>
-            )}
+            {group.type !== "share" && <UndoReset id={id} refusal={aclRefusal(operations, "Read", "this group")} />}
             <Action label="Reset offsets" primary refusal={aclRefusal(operations, "Read", "this group")}>
                 {(close) => <ResetOffsets id={id} topics={group.topics} onClose={close} />}
             </Action>

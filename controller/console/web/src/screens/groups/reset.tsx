@@ -1,6 +1,6 @@
 // Resets a group's offsets. Only the request whose preview is on the screen can be applied.
 import { useState } from "preact/hooks";
-import { send } from "../../api/client";
+import { ApiError, send } from "../../api/client";
 import type { BodyOf, Schema } from "../../api/types";
 import { queryString } from "../../text/bytes";
 import { count, type Int, parseInteger, parseNumber, plural, ZONE_NAME } from "../../text/format";
@@ -10,16 +10,17 @@ import { known } from "../../ui/page";
 import { Notice } from "../../ui/states";
 import { type Column, PagedTable } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
-import { rememberReset } from "./undo_reset";
 
-type Request = BodyOf<"post", "/group/offsets">;
+type Request = Omit<BodyOf<"post", "/group/offsets">, "previewed">;
 type Result = Schema<"ResetResult">;
 type Item = Result["items"][number];
 
 /** A second press of Enter within this time does not apply a preview that nobody has read. */
 const READING_MS = 500;
 
-const TARGETS: Record<Request["to"], string> = {
+type Target = Exclude<Request["to"], "undo">;
+
+const TARGETS: Record<Target, string> = {
     earliest: "The earliest offset",
     latest: "The latest offset",
     time: "A time",
@@ -35,13 +36,13 @@ const COLUMNS: Column<Item>[] = [
         kind: "number",
         cell: (item) => (
             <b title={item.clamp ?? undefined}>
-                {count(item.new_offset)}
+                {item.new_offset === null ? "none" : count(item.new_offset)}
                 {item.clamp && " (clamped)"}
             </b>
         ),
     },
     { title: "Lag now", kind: "number", cell: (item) => known(item.lag, count) },
-    { title: "New lag", kind: "number", cell: (item) => <b>{count(item.new_lag)}</b> },
+    { title: "New lag", kind: "number", cell: (item) => <b>{known(item.new_lag, count)}</b> },
     { title: "Dropped", kind: "number", cell: (item) => known(item.dropped, count) },
 ];
 
@@ -52,7 +53,9 @@ function total(counts: bigint[]): Int {
 
 function repeated(items: Item[]): string {
     // A share group's coordinator does not count them, so the distance from its start offset stands in.
-    const moves = items.map((item) => BigInt(item.repeated ?? BigInt(item.committed ?? 0) - BigInt(item.new_offset)));
+    const moves = items.map(({ repeated, committed, new_offset }) =>
+        BigInt(repeated ?? BigInt(committed ?? 0) - BigInt(new_offset ?? 0)),
+    );
     return plural(total(moves), "record");
 }
 
@@ -71,7 +74,13 @@ function clamps(items: Item[]): string[] {
     });
 }
 
-function Preview({ result: { items, active } }: { result: Result }) {
+/** What binds a request to its preview: the server sets these offsets, or refuses if the group has moved. */
+export const previewed = ({ items }: Result) =>
+    items.map(({ topic, partition, committed, new_offset }) => ({ topic, partition, committed, new_offset }));
+
+export function Preview({ result: { items, active, warning } }: { result: Result }) {
+    const placed = items.filter((item) => item.new_offset !== null);
+    const unplaced = items.length - placed.length;
     if (items.length === 0) return <Notice tone="info">The group has no offsets to reset. Name a topic.</Notice>;
     return (
         <>
@@ -88,15 +97,18 @@ function Preview({ result: { items, active } }: { result: Result }) {
                     {text}
                 </Notice>
             ))}
+            {warning && <Notice tone="warn">{warning}</Notice>}
             <Notice tone={active ? "warn" : "info"}>
-                The group will read {repeated(items)} again and skip {dropped(items)}.
+                {placed.length > 0 && `The group will read ${repeated(placed)} again and skip ${dropped(placed)}.`}
+                {unplaced > 0 &&
+                    ` In ${plural(unplaced, "partition")} it will have no offset, so auto.offset.reset applies.`}
                 {active && " It has members: stop its consumers, then preview again."}
             </Notice>
         </>
     );
 }
 
-function readRequest(to: Request["to"], value: FormValue): Request {
+function readRequest(to: Target, value: FormValue): Request {
     const request: Request = {
         to,
         value: to === "time" ? Date.parse(value("time")) : parseInteger(value(to)),
@@ -108,7 +120,7 @@ function readRequest(to: Request["to"], value: FormValue): Request {
 }
 
 export function ResetOffsets({ id, topics, onClose }: { id: string; topics: string[] } & Closable) {
-    const [to, setTo] = useState<Request["to"]>("earliest");
+    const [to, setTo] = useState<Target>("earliest");
     const [preview, setPreview] = useState<{ request: string; result: Result; time: number }>();
     const ready = preview && !preview.result.active && preview.result.items.length > 0;
     const submit = async (value: FormValue) => {
@@ -116,11 +128,12 @@ export function ResetOffsets({ id, topics, onClose }: { id: string; topics: stri
         // The form may have changed while the preview was loading.
         const apply = !!ready && preview.request === queryString(body);
         if (apply && performance.now() - preview.time < READING_MS) return undefined;
-        const result = await send("post", "/group/offsets", { query: { id }, body: { ...body, apply } });
-        if (result.applied) {
-            rememberReset(id, result.items);
-            return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
-        }
+        const bound = apply ? { ...body, apply, previewed: previewed(preview.result) } : { ...body, apply };
+        const result = await send("post", "/group/offsets", { query: { id }, body: bound }).catch((error) => {
+            if (error instanceof ApiError && error.status === 409) setPreview(undefined);
+            throw error;
+        });
+        if (result.applied) return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
         setPreview({ request: queryString(body), result, time: performance.now() });
         return undefined;
     };

@@ -115,7 +115,7 @@ function KeyNumbers({ overview }: { overview: Overview }) {
 function RecentEvents({ events }: Pick<Overview, "events">) {
     return (
         <Card title="Recent events" more={href(["events"])}>
-            {events.length === 0 && <p class="muted">Nothing has changed since this controller started.</p>}
+            {events.length === 0 && <p class="muted">The cluster has no events.</p>}
             <ol class="events">
                 {events.slice(0, EVENTS_SHOWN).map((event) => (
                     <li key={event.id}>
