@@ -377,6 +377,15 @@ static const struct option store_claim_options[] = {
     YES_OPTION,
     NO_OPTION,
 };
+static const struct option events_options[] = {
+    {"from", 0, "TIME", "begin at this time: 1d (ago) or 2026-12-24T18:30 (UTC); by default at the oldest event"},
+    {"until", 0, "TIME", "end before this time"},
+    {"topic", 0, "TOPIC", "only the events of this topic"},
+    {"group", 0, "GROUP", "only the events of this group"},
+    {"by", 0, "USER", "only the changes that this user has made"},
+    NO_OPTION,
+};
+
 static const struct option disk_options[] = {
     {"topics", 0, NULL, "list the ten largest topics of each directory instead"},
     NO_OPTION,
@@ -803,6 +812,10 @@ const struct command command_table[] = {
      store_repair_options, NULL, store_repair_command},
     {"disk", "", 0, 0, "Show the free space of all log directories, and when they will be full", NULL, disk_options,
      NULL, disk_command},
+    {"events", "", 0, 0, "Show who changed what and when, and what happened to nodes and partitions",
+     "The cluster keeps its events for 30 days by default. You see those about what you may describe.\n"
+     "With --json, each change has its details and former values: see docs/events.md.",
+     events_options, NULL, events_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},
     {"config set", "topic NAME | node ID | cluster KEY=VALUE... | group NAME KEY=VALUE...", 2, ARGUMENTS_ANY,

@@ -32,6 +32,7 @@ int store_backup_command(struct cli *cli);
 int store_repair_command(struct cli *cli);
 int upgrade_command(struct cli *cli);
 int disk_command(struct cli *cli);
+int events_command(struct cli *cli);
 int user_create_command(struct cli *cli);
 int user_ls_command(struct cli *cli);
 int user_delete_command(struct cli *cli);

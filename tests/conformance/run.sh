@@ -9,7 +9,7 @@
 #                                         secure acl_commands principals access tokens quotas audit https http_api
 #                                         http_api_access http_api_schema upgrade serializers quorum restores
 #                                         power_failure operations balance mirror_commands mirror_kafka mirror_old_kafka
-#                                         mirror_switch tiering tiering_s3 examples manual questions dump;
+#                                         mirror_switch tiering tiering_s3 examples manual questions events dump;
 #                                         all if none is given
 #   tests/conformance/run.sh --except PART...    all other parts
 #   tests/conformance/run.sh --share K/N         every Nth part, beginning with the Kth

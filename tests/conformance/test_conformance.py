@@ -10,7 +10,7 @@ from suite import BUILD
 # a lane reserves its next part in advance and the lanes should end together.
 PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_tools', 'group_kills', 'transactions',
          'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'health', 'apps', 'mirrors', 'logins',
-         'store_backups', 'registry', 'schema_commands', 'topic_copy',
+         'store_backups', 'registry', 'schema_commands', 'topic_copy', 'events',
          'topic_undelete', 'record_commands', 'validation', 'queues', 'oauth', 'secure', 'acl_commands',
          'access', 'tokens', 'quotas', 'audit', 'https', 'http_api', 'http_api_access', 'http_api_schema', 'upgrade',
          'quorum', 'restores', 'serializers', 'mirror_commands', 'mirror_switch', 'tiering',
