@@ -27,7 +27,8 @@ struct letter_chunk {
     size_t bytes;
     int64_t first;   /* the offset of its first letter */
     int64_t untaken; /* the offset of a record that was read, but not taken; -1: none */
-    bool empty;      /* the letters are empty, and go to the end of their own partition */
+    bool moved;      /* the letters are empty or foreign, and go to the end of their own partition */
+    bool foreign;    /* they belong to another queue */
 };
 
 struct redrive_state {
@@ -150,9 +151,13 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
     struct letter_chunk *chunk = &state->chunk;
     const struct lag_position *origin = find_origin(redrive, record);
     const size_t own_headers = copy_headers(record, false, &state->headers);
-    const bool empty = record->key.data == NULL && record->value.data == NULL && own_headers == 0;
-    const size_t header_count = empty ? copy_headers(record, true, &state->headers) : own_headers;
-    const struct record_draft draft = {.timestamp = empty ? record->timestamp : redrive->ops->now_ms(redrive->context),
+    const enum redrive_neighbour neighbour =
+        redrive->ops->neighbour != NULL ? redrive->ops->neighbour(redrive->context, state->letters->partition, record)
+                                        : REDRIVE_NO_NEIGHBOUR;
+    const bool foreign = neighbour == REDRIVE_NEIGHBOUR_PENDING;
+    const bool moved = foreign || (record->key.data == NULL && record->value.data == NULL && own_headers == 0);
+    const size_t header_count = moved ? copy_headers(record, true, &state->headers) : own_headers;
+    const struct record_draft draft = {.timestamp = moved ? record->timestamp : redrive->ops->now_ms(redrive->context),
                                        .key = record->key,
                                        .value = record->value,
                                        .headers = (const void *)state->headers.data,
@@ -160,20 +165,22 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
     const size_t size = record_size(&draft, 0, 0);
 
     (void)batch;
-    if (resolved_letters_has(&redrive->resolved, state->letters->partition, record)) {
+    if (neighbour == REDRIVE_NEIGHBOUR_RESOLVED ||
+        resolved_letters_has(&redrive->resolved, state->letters->partition, record)) {
         return CONSUMER_MORE;
     }
     chunk->untaken = record->offset;
     if (chunk->count == 0) {
-        if (!check_origin(state, origin, record->offset)) {
+        if (!foreign && !check_origin(state, origin, record->offset)) {
             return CONSUMER_ENOUGH;
         }
         chunk->first = record->offset;
         chunk->origin = origin;
-        chunk->empty = empty;
-        chunk->topic = empty ? state->letters->topic : origin->topic;
-        chunk->partition = empty ? state->letters->partition : origin->partition;
-    } else if (origin != chunk->origin || empty != chunk->empty || state->compress ||
+        chunk->moved = moved;
+        chunk->foreign = foreign;
+        chunk->topic = moved ? state->letters->topic : origin->topic;
+        chunk->partition = moved ? state->letters->partition : origin->partition;
+    } else if (origin != chunk->origin || moved != chunk->moved || foreign != chunk->foreign || state->compress ||
                chunk->bytes + size > state->chunk_bytes_max || chunk->count >= state->chunk_count_max) {
         return CONSUMER_ENOUGH;
     }
@@ -183,7 +190,7 @@ static enum consumer_verdict take_letter(void *context, const struct batch_heade
     }
     chunk->untaken = -1;
     chunk->bytes += size;
-    return ++chunk->count < redrive->limit - redrive->returned || empty ? CONSUMER_MORE : CONSUMER_ENOUGH;
+    return ++chunk->count < redrive->limit - redrive->returned || moved ? CONSUMER_MORE : CONSUMER_ENOUGH;
 }
 
 /* Chooses how the refused chunk that begins at `offset` is tried next. A single letter may have come compressed. */
@@ -270,7 +277,7 @@ static bool write_letters(struct redrive_state *state, struct bytes records, int
         next = next < limits.offset_stop ? next : limits.offset_stop;
         *offset = chunk->untaken >= 0 ? chunk->untaken : next;
         state->compress = false;
-        *(chunk->empty ? &redrive->empty : &redrive->returned) += chunk->count;
+        *(chunk->moved ? &redrive->empty : &redrive->returned) += chunk->foreign ? 0 : chunk->count;
         if (status != STATUS_OK) {
             stop_at(state, *offset,
                     status == STATUS_TOO_LARGE ? "its batch is too large to decompress" : "its batch is damaged",

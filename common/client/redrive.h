@@ -11,7 +11,8 @@
  * may lack the right to read it. A letter that the topic finds invalid is isolated by halving the batch.
  *
  * An empty dead letter, one without a copy of the original, cannot be returned. It is the only trace of that failure,
- * and DeleteRecords cannot spare it, so it is written to the end of its partition instead. */
+ * and DeleteRecords cannot spare it, so it is written to the end of its partition instead. So is the letter of another
+ * queue that shares the topic, if the owner can tell those (`neighbour`). */
 #ifndef KAFKA_REDRIVE_H
 #define KAFKA_REDRIVE_H
 
@@ -30,6 +31,9 @@ struct redrive_obstacle {
     struct string unnamed; /* the topic that `topics` lacks, if that is the cause; else null */
 };
 
+/* Whether a record is the dead letter of another queue with the same dead-letter topic. */
+enum redrive_neighbour { REDRIVE_NO_NEIGHBOUR, REDRIVE_NEIGHBOUR_PENDING, REDRIVE_NEIGHBOUR_RESOLVED };
+
 struct redrive_ops {
     void (*obstacle)(void *context, const struct redrive_obstacle *obstacle);
     /* A call to a leader has failed. `action` fits "cannot ACTION TOPIC-N". */
@@ -37,6 +41,8 @@ struct redrive_ops {
     int64_t (*now_ms)(void *context); /* the timestamp of a returned record */
     /* Optional; asked after each batch and each fetch. False ends the run without a failure. */
     bool (*proceed)(void *context);
+    /* Optional. Without it, the letter of another queue is an obstacle. */
+    enum redrive_neighbour (*neighbour)(void *context, int32_t partition, const struct record *record);
 };
 
 /* The owner zeroes it and sets the first fields. What they point to is borrowed. */

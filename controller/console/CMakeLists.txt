@@ -6,7 +6,8 @@ millrace_library(console
         api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c
         api/topics.c api/users.c
         api/queue/dead_letters.c api/queue/queue.c api/queue/resolve.c
-        sample/queue_counts.c sample/survey_queues.c sample/survey_trends.c
+        sample/queue_counts.c sample/survey_client_totals.c sample/survey_queues.c sample/survey_trends.c
+        api/plots/histories.c sample/history.c sample/shared_letters.c sample/survey_letters.c
         api/decoding.c api/fetch.c api/schemas.c api/subjects.c
         api/mirror_changes.c api/mirrors.c sample/mirror_rows.c
         api/deleted_topics.c api/reset/last_reset.c api/reset/reset.c sample/event_rows.c

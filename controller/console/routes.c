@@ -20,6 +20,7 @@ static const struct route routes[] = {
     SHOW("/nodes/*/settings", list_node_settings, READ, 0),
     CHANGE("PATCH", "/nodes/*/settings", change_node_settings, "settings validate_only"),
     SHOW("/disks", list_disks, READ, ACL_DESCRIBE),
+    SHOW("/disks/history", get_disk_history, READ, ACL_DESCRIBE),
     SHOW("/topics", list_topics, METRICS, 0),
     CHANGE("POST", "/topics", create_topic, "name partitions replication_factor settings validate_only"),
     SHOW("/topics/*", get_topic, READ, 0),
@@ -32,6 +33,7 @@ static const struct route routes[] = {
     {"POST", "/topics/*/search", read_messages, ACCESS_READ, 0, "key_schema value_schema", HANDLE},
     CHANGE("POST", "/topics/*/messages", produce_message, MESSAGE_MEMBERS),
     CHANGE("DELETE", "/topics/*/messages", empty_topic, NULL),
+    SHOW("/topics/*/history", get_topic_history, READ, 0),
     SHOW("/topics/*/keys", list_hot_keys, READ, ACL_DESCRIBE),
     CHANGE("POST", "/topics/*/restore", restore_topic,
            "name removal before_ms replication_factor force validate_only"),
@@ -45,6 +47,7 @@ static const struct route routes[] = {
     SHOW("/groups", list_groups, READ, 0),
     SHOW("/group", get_group, READ, 0),
     CHANGE("DELETE", "/group", delete_group, NULL),
+    SHOW("/group/history", get_group_history, READ, 0),
     SHOW("/group/offsets", list_group_offsets, READ, 0),
     CHANGE("POST", "/group/offsets", reset_group_offsets, "to value topic partition apply previewed"),
     CHANGE("DELETE", "/group/offsets", delete_group_offsets, NULL),
@@ -53,6 +56,7 @@ static const struct route routes[] = {
     SHOW("/queue", get_queue, READ, 0),
     CHANGE("POST", "/queue/dead-letter", return_dead_letter, MESSAGE_MEMBERS),
     CHANGE("DELETE", "/queue/dead-letter", discard_dead_letter, NULL),
+    SHOW("/queue/history", get_queue_history, READ, 0),
     SHOW("/queue/dead-letters", get_dead_letters, READ, 0),
     CHANGE("POST", "/queue/redrive", redrive_dead_letters, "topics count until"),
     SHOW("/mirrors", list_mirror_links, READ, ACL_DESCRIBE),
@@ -83,6 +87,7 @@ static const struct route routes[] = {
            "user client_id ip producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate "
            "connection_creation_rate"),
     SHOW("/clients", list_clients, READ, ACL_DESCRIBE),
+    SHOW("/clients/totals", list_client_totals, READ, ACL_DESCRIBE),
 };
 
 static bool path_matches(const char *pattern, const char *path, struct string *name)

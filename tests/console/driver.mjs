@@ -7,8 +7,11 @@ import { accessTests } from "./access.mjs";
 import { administrationTests } from "./administration.mjs";
 import { closeBrowser, SHOTS } from "./browser.mjs";
 import { changeTests } from "./changes.mjs";
+import { detailTests } from "./details.mjs";
 import { groupTests } from "./groups.mjs";
+import { historyTests } from "./histories.mjs";
 import { hostileTests } from "./hostile.mjs";
+import { letterTests } from "./letters.mjs";
 import { messageTests } from "./messages.mjs";
 import { mirrorTests } from "./mirrors.mjs";
 import { proxyTests } from "./proxies.mjs";
@@ -16,8 +19,10 @@ import { recordTests } from "./records.mjs";
 import { resultTests } from "./results.mjs";
 import { schemaTests } from "./schemas.mjs";
 import { homeTests, screenTests } from "./screens.mjs";
+import { staleTests } from "./stale.mjs";
 import { textTests } from "./text.mjs";
 import { tieringTests } from "./tiering.mjs";
+import { totalTests } from "./totals.mjs";
 import { usageTests } from "./usage.mjs";
 
 // The home page comes late so that its plots have a history.
@@ -38,6 +43,11 @@ const SUITES = {
     schemas: schemaTests,
     mirrors: mirrorTests,
     tiering: tieringTests,
+    stale: staleTests,
+    details: detailTests,
+    histories: historyTests,
+    letters: letterTests,
+    totals: totalTests,
 };
 
 const tests = new Map();

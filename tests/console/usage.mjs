@@ -80,7 +80,7 @@ async function lostController(tab, cluster) {
     await tab.go("topics");
     await firstRow(tab, "topic-100");
     await cluster.run("dev kill controller 101");
-    await tab.see(/The controller does not respond.*This is the state of/);
+    await tab.see(/Controller 101, which serves this page, does not respond.*This is the state of/);
     await firstRow(tab, "topic-100");
     await tab.screenshot("stale");
     await cluster.run("dev restart controller 101");

@@ -108,6 +108,7 @@ void list_nodes(struct request *request)
 struct table *disks_of(struct request *request)
 {
     const struct table *surveyed = request_catalog(request)->survey->disks;
+    const struct table *silent = request_catalog(request)->survey->silent_disks;
     struct table *disks = table_create(request->scratch, &disk_rows);
 
     disks->incomplete = surveyed->incomplete;
@@ -116,6 +117,9 @@ struct table *disks_of(struct request *request)
 
         disk.state = disk.online ? disk_state_of(request, (int32_t)disk.node, disk.path) : STRING("offline");
         table_add(disks, &disk);
+    }
+    for (size_t i = 0; i < silent->count; i++) {
+        table_add(disks, table_row(silent, i));
     }
     return disks;
 }
@@ -128,12 +132,21 @@ void list_disks(struct request *request)
                  node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
 }
 
-void list_clients(struct request *request)
+static struct string client_filter(struct request *request)
 {
     static const char *const truths[] = {"true", "false", NULL};
-    const bool internal = query_word(request, "internal", truths) == 0;
 
-    respond_list(request, request_catalog(request)->survey->clients, internal ? STRING_NULL : STRING("external"));
+    return query_word(request, "internal", truths) == 0 ? STRING_NULL : STRING("external");
+}
+
+void list_clients(struct request *request)
+{
+    respond_list(request, request_catalog(request)->survey->clients, client_filter(request));
+}
+
+void list_client_totals(struct request *request)
+{
+    respond_list(request, request_catalog(request)->survey->client_totals, client_filter(request));
 }
 
 void list_transactions(struct request *request)
@@ -199,25 +212,28 @@ void reassign_partition(struct request *request)
     json_end_object(request->json);
 }
 
-/* Without the active controller's report only the voters are known. */
-static struct table *quorum_members(struct request *request)
+/* Without the active controller's report only the voters are known, and whether they respond to this controller. */
+struct table *quorum_members_of(struct request *request)
 {
     const struct quorum_members known = link_members(request->link);
-    const struct table *reported = request_pulse(request)->members;
+    const struct pulse *pulse = request_pulse(request);
     struct table *members = table_create(request->scratch, &voter_rows);
 
-    for (size_t i = 0; i < reported->count && request->loop.active >= 0; i++) {
-        table_add(members, table_row(reported, i));
+    for (size_t i = 0; i < pulse->members->count && request->loop.active >= 0; i++) {
+        table_add(members, table_row(pulse->members, i));
     }
     const bool unreported = members->count == 0;
 
     for (int v = 0; v < known.count; v++) {
         const struct quorum_member *voter = &known.list[v];
+        const struct controller_pulse *asked = pulse_controller(pulse, voter->id);
 
         if (unreported && voter->votes) {
+            members->incomplete = members->incomplete || asked == NULL;
             table_add(members,
                       &(struct voter_row){.id = voter->id,
                                           .role = string_of(voter->id == request->loop.active ? "leader" : "follower"),
+                                          .online = asked != NULL && asked->responds,
                                           .end_offset = UNKNOWN,
                                           .lag = UNKNOWN,
                                           .lag_ms = UNKNOWN,
@@ -228,16 +244,16 @@ static struct table *quorum_members(struct request *request)
 
             if (row->id == voter->id && voter->votes && !string_is(row->role, "observer")) {
                 row->address = address_of(request->arena, string_of(voter->host), voter->port);
+                row->console = asked != NULL ? asked->console : STRING_NULL;
             }
         }
     }
-    members->incomplete = unreported;
     return members;
 }
 
 void get_quorum(struct request *request)
 {
-    struct table *members = quorum_members(request);
+    struct table *members = quorum_members_of(request);
     struct viewer viewer = request->viewer;
 
     if (members->incomplete && viewer.sight == SIGHT_CLUSTER) {
@@ -247,7 +263,9 @@ void get_quorum(struct request *request)
     json_member_known(request->json, "leader", request->loop.active);
     json_member_known(request->json, "epoch", request->loop.epoch);
     json_member_known(request->json, "high_watermark",
-                      viewer.sight == SIGHT_CLUSTER ? request_pulse(request)->high_watermark : UNKNOWN);
+                      viewer.sight == SIGHT_CLUSTER && request->loop.active >= 0
+                          ? request_pulse(request)->high_watermark
+                          : UNKNOWN);
     json_name(request->json, "members");
     (void)table_write(members, &viewer, &(struct page){.limit = SIZE_MAX}, request->json);
     json_end_object(request->json);

@@ -34,8 +34,8 @@ struct partition_offsets *queue_find_letters(struct request *request, struct str
 /* Dead letters that a request is returning or discarding. Only this controller knows of it. */
 struct letters_claim {
     struct letters_claim *next;
-    struct string group;
-    int32_t partition; /* UNKNOWN: all letters of the queue */
+    struct string topic; /* that holds them; a redrive also moves the letters of other queues in it */
+    int32_t partition;   /* UNKNOWN: all letters of the topic */
     int64_t offset;
 };
 

@@ -17,10 +17,19 @@ void list_disks(struct request *request);
 /* The surveyed log directories with their states. The table lasts as long as the request. */
 struct table *disks_of(struct request *request);
 void list_clients(struct request *request);
+void list_client_totals(struct request *request);
 void list_transactions(struct request *request);
 void list_reassignments(struct request *request);
 void reassign_partition(struct request *request);
+/* The voters and observers. The table is incomplete if it is unknown which of them are online. */
+struct table *quorum_members_of(struct request *request);
 void get_quorum(struct request *request);
+
+/* plots/histories.c */
+void get_group_history(struct request *request);
+void get_queue_history(struct request *request);
+void get_topic_history(struct request *request);
+void get_disk_history(struct request *request);
 
 /* balancer.c */
 void get_balancer(struct request *request);

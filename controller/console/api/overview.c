@@ -226,7 +226,7 @@ static void find_work(const struct overview *overview)
 static void write_numbers(const struct overview *overview)
 {
     struct request *request = overview->request;
-    const struct table *members = request_pulse(request)->members;
+    const struct table *members = quorum_members_of(request);
     const struct table *disks = overview->catalog->survey->disks;
     const struct partition_counts *counts = &overview->totals.counts;
     const bool all = request->viewer.sight == SIGHT_CLUSTER;
@@ -250,7 +250,7 @@ static void write_numbers(const struct overview *overview)
     const struct quorum_members controllers = link_members(request->link);
 
     json_member_known(json, "controllers", members_voter_count(&controllers));
-    json_member_known(json, "controllers_online", all && members->count > 0 ? controllers_online : UNKNOWN);
+    json_member_known(json, "controllers_online", all && !members->incomplete ? controllers_online : UNKNOWN);
     json_member_known(json, "active_controller", request->loop.active);
     json_member_known(json, "topics", overview->totals.topics);
     json_member_known(json, "partitions", overview->totals.partitions);
@@ -294,7 +294,7 @@ static void write_lists(const struct overview *overview)
         {"hot_partitions", overview->catalog->busy_partitions, "messages_per_second", HOT_SPOTS, SIGHT_USER},
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
         {"fullest_disks", disks_of(request), "used_percent", HOT_SPOTS, SIGHT_CLUSTER},
-        {"busiest_clients", survey->clients, "bytes_per_second", HOT_SPOTS, SIGHT_CLUSTER},
+        {"busiest_clients", survey->client_totals, "bytes_per_second", HOT_SPOTS, SIGHT_CLUSTER},
         {"events", events_of(request, EVENTS_SHOWN), NULL, EVENTS_SHOWN, SIGHT_CLUSTER},
     };
 
@@ -302,7 +302,7 @@ static void write_lists(const struct overview *overview)
         const struct page page = {.sort = table_sort_column(lists[i].table->type, string_of(lists[i].largest)),
                                   .descending = lists[i].largest != NULL,
                                   .only_positive = lists[i].largest != NULL,
-                                  .filter = lists[i].table == survey->clients ? STRING("") : STRING_NULL,
+                                  .filter = lists[i].table == survey->client_totals ? STRING("") : STRING_NULL,
                                   .limit = request->viewer.sight >= lists[i].sight ? lists[i].limit : 0};
 
         json_name(request->json, lists[i].name);

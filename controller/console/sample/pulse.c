@@ -1,12 +1,16 @@
 /* See pulse.h. */
 #include "controller/console/sample/pulse.h"
 
+#include "common/client/address.h"
+#include "common/config/members.h"
 #include "common/metadata/records.h"
 #include "common/rpc/cluster_rules.h"
 #include "common/wire/error.h"
 #include "controller/console/sample/clock.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_quorum.h"
+
+#include <stdio.h>
 
 /* Covers one small response, or one step of connecting (call.h). */
 #define TIMEOUT_MS 900
@@ -36,9 +40,25 @@ const struct node_pulse *pulse_node(const struct pulse *pulse, int32_t id)
     return NULL;
 }
 
+const struct controller_pulse *pulse_controller(const struct pulse *pulse, int32_t id)
+{
+    for (size_t i = 0; i < pulse->controller_count; i++) {
+        if (pulse->controllers[i].id == id) {
+            return &pulse->controllers[i];
+        }
+    }
+    return NULL;
+}
+
+/* A busy server may miss one timeout. */
+static bool is_lasting(enum status silence, int misses)
+{
+    return misses >= (silence == STATUS_TIMEOUT ? 2 : 1);
+}
+
 bool pulse_is_unreachable(const struct node_pulse *node)
 {
-    return node != NULL && node->misses >= (node->silence == STATUS_TIMEOUT ? 2 : 1);
+    return node != NULL && is_lasting(node->silence, node->misses);
 }
 
 static double percentile_ms(const struct histogram *histogram, double fraction)
@@ -132,6 +152,44 @@ static void take_nodes(struct pulse *pulse, struct call *const *calls, const str
     set_percentiles(pulse->measures, &all);
 }
 
+static struct string console_url(struct arena *arena, const struct quorum_member *member,
+                                 const struct describe_cluster_response *response)
+{
+    const struct describe_cluster_response_self *self =
+        response != NULL && response->self_count == 1 ? response->self : NULL;
+
+    if (self == NULL || self->http_port <= 0 || self->setup_count != 1 ||
+        (self->setup->http.loopback && !members_host_is_loopback(string_of(member->host)))) {
+        return STRING_NULL;
+    }
+    struct address address = {.port = (uint16_t)self->http_port};
+    char text[ADDRESS_TEXT_MAX];
+
+    (void)snprintf(address.host, sizeof(address.host), "%s", member->host);
+    return arena_format(arena, "%s://%s/", self->setup->http.encrypted ? "https" : "http",
+                        address_print(&address, text));
+}
+
+/* `calls` has a request for each of the `members`. */
+static void take_controllers(struct pulse *pulse, const struct quorum_members *members, struct call *const *calls,
+                             const struct pulse *previous)
+{
+    struct arena *arena = &pulse->dataset.arena;
+
+    pulse->controller_count = (size_t)members->count;
+    pulse->controllers = arena_need(arena, pulse->controller_count + 1, sizeof(*pulse->controllers));
+    for (int i = 0; i < members->count; i++) {
+        const struct quorum_member *member = &members->list[i];
+        const struct controller_pulse *before = pulse_controller(previous, member->id);
+        const int misses = calls[i]->response != NULL ? 0 : (before != NULL ? before->misses : 0) + 1;
+
+        pulse->controllers[i] = (struct controller_pulse){.id = member->id,
+                                                          .responds = !is_lasting(calls[i]->status, misses),
+                                                          .misses = misses,
+                                                          .console = console_url(arena, member, calls[i]->response)};
+    }
+}
+
 static struct voter_row member_of(int32_t id, int64_t end, int64_t contact_ms, int64_t caught_up_ms,
                                   int64_t high_watermark, int64_t now_ms)
 {
@@ -194,6 +252,7 @@ struct pulse *pulse_take(struct link *link, const struct image *image, int32_t a
 {
     const struct describe_cluster_request traffic = {.endpoint_type = 1, .include_traffic = true};
     const struct describe_cluster_request problems = {.endpoint_type = 1, .include_problems = true};
+    const struct describe_cluster_request self = {.endpoint_type = 1, .include_problems = true, .include_self = true};
     struct describe_quorum_request_topics_partitions partition = {0};
     struct describe_quorum_request_topics topic = {
         .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions = &partition, .partitions_count = 1};
@@ -213,9 +272,10 @@ struct pulse *pulse_take(struct link *link, const struct image *image, int32_t a
         const size_t node = i < nodes ? i : i - nodes;
         const struct server_id server = i < 2 * nodes ? node_server(image_broker_at(image, node)->id)
                                                       : controller_server_id(members.list[i - 2 * nodes].id);
+        const struct describe_cluster_request *of_node = i < nodes ? &traffic : &problems;
 
         calls[i] =
-            link_add(link, server, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, i < nodes ? &traffic : &problems);
+            link_add(link, server, API_DESCRIBE_CLUSTER, DESCRIBE_CLUSTER_VERSION, server.controller ? &self : of_node);
     }
     const struct call *asked =
         link_add(link, controller_server_id(active), API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION, &quorum);
@@ -224,6 +284,7 @@ struct pulse *pulse_take(struct link *link, const struct image *image, int32_t a
     const struct describe_quorum_response *state = asked->response;
 
     take_nodes(pulse, calls, previous);
+    take_controllers(pulse, &members, calls + 2 * nodes, previous);
     if (state != NULL && state->topics_count == 1 && state->topics->partitions_count == 1 &&
         state->topics->partitions->error_code == ERROR_NONE) {
         struct problems observed = problem_list_sink(&pulse->problems);

@@ -34,12 +34,21 @@ struct node_pulse {
     struct histogram latency;
 };
 
+struct controller_pulse {
+    int32_t id;
+    bool responds;         /* it has not been silent for more than a moment */
+    int misses;            /* pulses in a row without a response */
+    struct string console; /* its URL; null if it is silent, or if other machines cannot open it */
+};
+
 struct pulse {
     struct dataset dataset;
     int64_t taken_ms; /* monotonic; 0: this is the empty pulse */
     double measures[MEASURES];
     struct node_pulse *nodes; /* those of the dataset's image */
     size_t node_count;
+    struct controller_pulse *controllers;
+    size_t controller_count;
     struct problem_list problems; /* what the servers report, and the voters that are silent or behind */
     struct table *members; /* of voter_rows; empty if no active controller has responded */
     int64_t high_watermark;
@@ -50,6 +59,8 @@ struct pulse *pulse_create_empty(void);
 struct pulse *pulse_take(struct link *link, const struct image *image, int32_t active, const struct pulse *previous);
 /* NULL if the pulse does not know the node. */
 const struct node_pulse *pulse_node(const struct pulse *pulse, int32_t id);
+/* NULL if the pulse has not asked the controller. */
+const struct controller_pulse *pulse_controller(const struct pulse *pulse, int32_t id);
 /* Whether the node has failed to respond for more than a moment. `node` may be NULL. */
 bool pulse_is_unreachable(const struct node_pulse *node);
 

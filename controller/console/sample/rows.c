@@ -90,6 +90,7 @@ static void queue_censor(void *row, const struct acl_view *acls)
     }
     if (queue->dead_letter_topic.data == NULL || !may_describe(acls, ACL_TOPIC, queue->dead_letter_topic)) {
         queue->dead = UNKNOWN;
+        queue->dead_letters_shared = false;
     }
 }
 
@@ -117,6 +118,7 @@ static void transaction_censor(void *row, const struct acl_view *acls)
     if (!may_describe_topics(acls, transaction->topics)) {
         transaction->topics.count = 0;
         transaction->partitions = UNKNOWN;
+        transaction->partition_list = STRING_NULL;
     }
 }
 
@@ -124,6 +126,12 @@ static bool client_is_application(const void *row, struct string filter)
 {
     (void)filter;
     return !((const struct client_row *)row)->internal;
+}
+
+static bool client_total_is_application(const void *row, struct string filter)
+{
+    (void)filter;
+    return !((const struct client_total_row *)row)->internal;
 }
 
 #define COLUMN(row, member, kind, sight) {#member, offsetof(struct row##_row, member), COLUMN_##kind, SIGHT_##sight}
@@ -296,6 +304,7 @@ static const struct column queue_columns[] = {
     COLUMN(group, scheduled, COUNT, USER),
     COLUMN(group, dead, COUNT, USER),
     COLUMN(group, dead_letter_topic, TEXT, USER),
+    COLUMN(group, dead_letters_shared, BOOL, USER),
     {0},
 };
 const struct row_type queue_rows = {
@@ -334,8 +343,11 @@ static const struct column transaction_columns[] = {
     COLUMN(transaction, producer_epoch, COUNT, USER),
     COLUMN(transaction, timeout_ms, COUNT, USER),
     COLUMN(transaction, started, COUNT, USER),
+    COLUMN(transaction, age_ms, COUNT, USER),
+    COLUMN(transaction, client, NAME, USER),
     COLUMN(transaction, topics, TEXTS, USER),
     COLUMN(transaction, partitions, COUNT, USER),
+    COLUMN(transaction, partition_list, TEXT, USER),
     {0},
 };
 const struct row_type transaction_rows = {
@@ -360,6 +372,7 @@ static const struct column voter_columns[] = {
     COLUMN(voter, id, COUNT, METRICS),
     COLUMN(voter, role, TEXT, METRICS),
     COLUMN(voter, address, TEXT, USER),
+    COLUMN(voter, console, TEXT, USER),
     COLUMN(voter, online, BOOL, CLUSTER),
     COLUMN(voter, end_offset, COUNT, CLUSTER),
     COLUMN(voter, lag, COUNT, CLUSTER),
@@ -418,3 +431,19 @@ static const struct column client_columns[] = {
 };
 const struct row_type client_rows = {
     .size = sizeof(struct client_row), .columns = client_columns, .passes = client_is_application};
+
+static const struct column client_total_columns[] = {
+    COLUMN(client_total, principal, NAME, USER),
+    COLUMN(client_total, client_id, NAME, USER),
+    COLUMN(client_total, software, NAME, USER),
+    COLUMN(client_total, connections, COUNT, USER),
+    COLUMN(client_total, requests_per_second, REAL, USER),
+    COLUMN(client_total, bytes_in_per_second, REAL, USER),
+    COLUMN(client_total, bytes_out_per_second, REAL, USER),
+    COLUMN(client_total, bytes_per_second, REAL, USER),
+    COLUMN(client_total, throttled_ms, COUNT, USER),
+    COLUMN(client_total, internal, BOOL, USER),
+    {0},
+};
+const struct row_type client_total_rows = {
+    .size = sizeof(struct client_total_row), .columns = client_total_columns, .passes = client_total_is_application};

@@ -72,7 +72,7 @@ struct disk_row {
     int64_t usable_bytes;
     int64_t full_in_ms;
     double used_percent;
-    struct string state; /* null in a survey */
+    struct string state; /* null in a survey's `disks` */
     bool online;
 };
 extern const struct row_type disk_rows;
@@ -155,6 +155,8 @@ struct group_row {
     int64_t scheduled;
     int64_t dead;
     struct string dead_letter_topic;
+    bool dead_letters_shared;
+    uint64_t dead_state; /* not shown: a hash of the shared topic's state when `dead` was counted, or 0 */
     const struct partition_history *histories; /* not shown: one for each of `partitions`, or NULL */
 };
 extern const struct row_type group_rows;
@@ -194,8 +196,11 @@ struct transaction_row {
     int64_t producer_epoch;
     int64_t timeout_ms;
     int64_t started;
+    int64_t age_ms;
+    struct string client;
     struct texts topics;
     int64_t partitions;
+    struct string partition_list;
 };
 extern const struct row_type transaction_rows;
 
@@ -216,6 +221,7 @@ struct voter_row {
     int64_t id;
     struct string role;
     struct string address;
+    struct string console;
     int64_t end_offset;
     int64_t lag;
     int64_t lag_ms;
@@ -268,5 +274,19 @@ struct client_row {
     bool internal;
 };
 extern const struct row_type client_rows;
+
+struct client_total_row {
+    struct string principal;
+    struct string client_id;
+    struct string software;
+    int64_t connections;
+    double requests_per_second;
+    double bytes_in_per_second;
+    double bytes_out_per_second;
+    double bytes_per_second;
+    int64_t throttled_ms;
+    bool internal;
+};
+extern const struct row_type client_total_rows;
 
 #endif

@@ -21,6 +21,7 @@ struct sampler {
     struct sampler_options options;
     pthread_t threads[2];
     int thread_count;
+    struct history *history;
 
     pthread_mutex_t look_lock; /* of this group; `draft` belongs to the loop while a view is requested */
     struct handoffs handoffs;
@@ -155,7 +156,7 @@ static void drop_catalog(struct sampler *sampler)
     pthread_mutex_unlock(&sampler->catalog_lock);
 }
 
-/* Builds the catalog of a new survey, so that no request has to. */
+/* Builds the catalog of a new survey, so that no request has to, and adds its values to the history. */
 static void renew_catalog(struct sampler *sampler, bool awake)
 {
     const struct loop_view view = awake ? sampler_look(sampler) : (struct loop_view){0};
@@ -164,7 +165,10 @@ static void renew_catalog(struct sampler *sampler, bool awake)
         drop_catalog(sampler);
         return;
     }
-    dataset_unref(&sampler_catalog(sampler, view.image)->dataset);
+    struct catalog *catalog = sampler_catalog(sampler, view.image);
+
+    history_add(sampler->history, catalog, clock_wall_ms());
+    dataset_unref(&catalog->dataset);
     image_unref(view.image);
 }
 
@@ -278,6 +282,11 @@ struct catalog *sampler_catalog(struct sampler *sampler, const struct image *ima
     return catalog;
 }
 
+struct history *sampler_history(struct sampler *sampler)
+{
+    return sampler->history;
+}
+
 const struct journal *sampler_lock_journal(struct sampler *sampler)
 {
     pthread_mutex_lock(&sampler->lock);
@@ -301,6 +310,7 @@ struct sampler *sampler_create(const struct sampler_options *options)
     pthread_mutex_init(&sampler->catalog_lock, NULL);
     pthread_mutex_init(&sampler->lock, NULL);
     pthread_cond_init(&sampler->changed, NULL);
+    sampler->history = history_create();
     sampler->pulse = pulse_create_empty();
     sampler->survey = survey_create_empty();
     return sampler;
@@ -332,6 +342,7 @@ void sampler_destroy(struct sampler *sampler)
     drop_catalog(sampler);
     dataset_unref(&sampler->survey->dataset);
     dataset_unref(&sampler->pulse->dataset);
+    history_destroy(sampler->history);
     image_unref(sampler->view.image);
     image_unref(sampler->draft.image);
     handoffs_deinit(&sampler->handoffs);

@@ -5,6 +5,7 @@
 #define CONSOLE_SAMPLER_H
 
 #include "controller/console/sample/catalog.h"
+#include "controller/console/sample/history.h"
 #include "controller/console/sample/journal.h"
 
 #define SAMPLER_AWAKE_MS ((int64_t)15 * 60 * 1000)
@@ -51,6 +52,8 @@ void sampler_refresh(struct sampler *sampler);
 /* References, never NULL. The catalog is of `image` or a later one. */
 struct pulse *sampler_pulse(struct sampler *sampler);
 struct catalog *sampler_catalog(struct sampler *sampler, const struct image *image);
+/* Borrowed until sampler_destroy. */
+struct history *sampler_history(struct sampler *sampler);
 /* Lends the journal until sampler_unlock. */
 const struct journal *sampler_lock_journal(struct sampler *sampler);
 void sampler_unlock(struct sampler *sampler);

@@ -26,7 +26,9 @@ struct survey *survey_create_empty(void)
     survey->retention_ms = UNKNOWN_SIGNED;
     survey->disk_problems.arena = &survey->dataset.arena;
     survey->disks = table_create(&survey->dataset, &disk_rows);
+    survey->silent_disks = table_create(&survey->dataset, &disk_rows);
     survey->clients = table_create(&survey->dataset, &client_rows);
+    survey->client_totals = table_create(&survey->dataset, &client_total_rows);
     survey->groups = table_create(&survey->dataset, &group_rows);
     survey->queues = table_create(&survey->dataset, &queue_rows);
     survey->transactions = table_create(&survey->dataset, &transaction_rows);
@@ -124,7 +126,40 @@ static void take_sizes(const struct survey *survey, const struct describe_log_di
     }
 }
 
-static void survey_disks(struct survey *survey, struct link *link)
+static void add_silent_disk(struct survey *survey, int32_t node, struct string path)
+{
+    table_add(survey->silent_disks, &(struct disk_row){.node = node,
+                                                       .path = arena_copy_string(&survey->dataset.arena, path),
+                                                       .state = STRING("unknown"),
+                                                       .replicas = UNKNOWN,
+                                                       .size = UNKNOWN,
+                                                       .total_bytes = UNKNOWN,
+                                                       .usable_bytes = UNKNOWN,
+                                                       .full_in_ms = UNKNOWN,
+                                                       .used_percent = UNKNOWN});
+}
+
+/* The metadata has no paths, so they come from the previous survey. Without one, an empty path stands for them all. */
+static void add_silent_disks(struct survey *survey, int32_t node, const struct survey *previous)
+{
+    const struct table *tables[] = {previous->disks, previous->silent_disks};
+    const size_t count = survey->silent_disks->count;
+
+    for (size_t t = 0; t < ARRAY_COUNT(tables); t++) {
+        for (size_t i = 0; i < tables[t]->count; i++) {
+            const struct disk_row *disk = table_row(tables[t], i);
+
+            if (disk->node == node) {
+                add_silent_disk(survey, node, disk->path);
+            }
+        }
+    }
+    if (survey->silent_disks->count == count) {
+        add_silent_disk(survey, node, STRING(""));
+    }
+}
+
+static void survey_disks(struct survey *survey, struct link *link, const struct survey *previous)
 {
     const struct describe_log_dirs_request request = {
         .topics_count = -1, .include_stalls = true, .include_forecast = true};
@@ -135,6 +170,9 @@ static void survey_disks(struct survey *survey, struct link *link)
     for (; *calls != NULL; call_release(*calls++)) {
         const struct describe_log_dirs_response *response = (*calls)->response;
 
+        if (response == NULL) {
+            add_silent_disks(survey, (*calls)->server.id, previous);
+        }
         for (int32_t i = 0; response != NULL && i < response->results_count; i++) {
             const struct describe_log_dirs_response_results *result = &response->results[i];
             const double total = (double)result->total_bytes;
@@ -302,11 +340,12 @@ struct survey *survey_take(struct link *link, const struct image *image, const s
     survey->taken_ms = clock_now_ms();
     link_begin(link, image, NULL);
     survey_offsets(survey, link);
-    survey_disks(survey, link);
+    survey_disks(survey, link, previous);
     survey_tiering(survey, link);
     survey_rates(survey, previous);
     survey_defaults(survey, link);
     survey_clients(survey, link);
+    survey_total_clients(survey);
     survey_groups(survey, link, previous);
     survey_transactions(survey, link);
     link_end(link);

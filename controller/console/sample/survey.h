@@ -39,8 +39,10 @@ struct survey {
     size_t cost;                 /* partitions, committed offsets and transactional ids */
     struct topic_sample *topics; /* by index in the dataset's image */
     struct table *disks;
+    struct table *silent_disks;        /* of the nodes that are fenced or have not responded */
     struct problem_list disk_problems; /* the directories that DescribeLogDirs shows to be full or offline */
-    struct table *clients;
+    struct table *clients; /* connections */
+    struct table *client_totals;
     struct table *groups;
     struct table *queues;
     struct table *transactions;
@@ -57,6 +59,8 @@ struct survey *survey_take(struct link *link, const struct image *image, const s
 struct topic_sample *survey_topic(const struct survey *survey, const struct topic_image *topic);
 /* Never NULL; `topic` may be. */
 const struct partition_sample *survey_partition(const struct topic_sample *topic, int32_t partition);
+/* NULL if the survey does not know the group. */
+const struct group_row *survey_group(const struct survey *survey, struct string id);
 /* The surveys' measurements of a group's position so far; empty if there are none. */
 struct lag_history survey_lag_history(const struct survey *survey, struct string id,
                                       const struct lag_position *position);
@@ -67,11 +71,14 @@ struct lag_history survey_lag_history(const struct survey *survey, struct string
  * incomplete if a node that is not fenced has not responded. */
 struct call **survey_ask_nodes(struct link *link, struct table *table, int16_t key, int16_t version,
                                const void *request);
+/* Fills `client_totals` from the finished `clients`. */
+void survey_total_clients(struct survey *survey);
 void survey_groups(struct survey *survey, struct link *link, const struct survey *previous);
 /* These two complete the rows of `groups`, in whose order the measured positions are. */
 void survey_continue_histories(struct survey *survey, const struct survey *previous,
                                const struct lag_position *positions);
 void survey_count_queues(struct survey *survey, struct link *link, const struct lag_position *positions);
+void survey_count_letters(struct survey *survey, struct link *link, const struct survey *previous);
 /* Fills `queues` from the finished `groups`. */
 void survey_list_queues(struct survey *survey);
 void survey_transactions(struct survey *survey, struct link *link);

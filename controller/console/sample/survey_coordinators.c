@@ -1,5 +1,7 @@
 /* The survey's groups and transactions; see survey.h. */
+#include "common/base/integers.h"
 #include "common/wire/error.h"
+#include "controller/console/sample/clock.h"
 #include "controller/console/sample/positions.h"
 #include "controller/console/sample/survey.h"
 #include "wire/consumer_group_describe.h"
@@ -178,10 +180,31 @@ void survey_groups(struct survey *survey, struct link *link, const struct survey
     mark_gaps(survey, positions, count);
     survey_continue_histories(survey, previous, positions);
     survey_count_queues(survey, link, positions);
+    survey_count_letters(survey, link, previous);
     table_sort(survey->groups);
     survey_list_queues(survey);
     survey->cost += count + survey->groups->count;
     buffer_deinit(&found);
+}
+
+/* As in "orders/0,2 payments/1". */
+static struct string partition_list_of(const struct describe_transactions_response_transaction_states *state,
+                                       struct arena *arena)
+{
+    struct buffer text;
+
+    buffer_init(&text);
+    (void)buffer_reserve(&text, 1);
+    for (int32_t t = 0; t < state->topics_count; t++) {
+        buffer_append_format(&text, "%s%.*s", t > 0 ? " " : "", STRING_ARGS(state->topics[t].topic));
+        for (int32_t p = 0; p < state->topics[t].partitions_count; p++) {
+            buffer_append_format(&text, "%c%d", p > 0 ? ',' : '/', state->topics[t].partitions[p]);
+        }
+    }
+    const struct string list = arena_copy_string(arena, (struct string){(const char *)text.data, text.size});
+
+    buffer_deinit(&text);
+    return list;
 }
 
 static void add_transaction(struct survey *survey, int32_t coordinator,
@@ -197,8 +220,11 @@ static void add_transaction(struct survey *survey, int32_t coordinator,
                                   .producer_epoch = state->producer_epoch,
                                   .timeout_ms = state->transaction_timeout_ms,
                                   .started = open ? state->transaction_start_time_ms : UNKNOWN,
-                                  .topics = {topics, (size_t)state->topics_count}};
+                                  .client = arena_copy_string(arena, state->client),
+                                  .topics = {topics, (size_t)state->topics_count},
+                                  .partition_list = partition_list_of(state, arena)};
 
+    row.age_ms = row.started >= 0 ? int64_max(clock_wall_ms() - row.started, 0) : UNKNOWN;
     for (int32_t i = 0; i < state->topics_count; i++) {
         topics[i] = arena_copy_string(arena, state->topics[i].topic);
         row.partitions += state->topics[i].partitions_count;

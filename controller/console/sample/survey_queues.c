@@ -13,26 +13,6 @@ struct queue_round {
     size_t count;
 };
 
-/* From the offsets that the survey has already. */
-static int64_t surveyed_dead_letters(const struct survey *survey, struct string group, struct string name)
-{
-    const struct resolved_letters resolved = queue_resolved_letters(survey->dataset.image, group);
-    const struct topic_image *topic = name.data != NULL ? image_topic_by_name(survey->dataset.image, name) : NULL;
-    const struct topic_sample *sample = topic != NULL ? survey_topic(survey, topic) : NULL;
-    int64_t sum = sample != NULL ? 0 : UNKNOWN;
-
-    for (int32_t p = 0; sample != NULL && p < sample->partition_count; p++) {
-        const struct partition_sample *partition = &sample->partitions[p];
-
-        if (partition->start < 0 || partition->end < 0) {
-            return UNKNOWN;
-        }
-        sum += partition->end > partition->start ? partition->end - partition->start : 0;
-        sum -= resolved_letters_count(&resolved, p, partition->start, partition->end);
-    }
-    return sum;
-}
-
 static void count_round(struct link *link, struct queue_round *round)
 {
     struct arena arena;
@@ -65,8 +45,6 @@ void survey_count_queues(struct survey *survey, struct link *link, const struct 
         const size_t count = group->partitions > 0 ? (size_t)group->partitions : 0;
 
         if (string_is(group->type, GROUP_TYPE_SHARE)) {
-            group->dead_letter_topic = queue_dead_letter_topic(survey->dataset.image, group->id);
-            group->dead = surveyed_dead_letters(survey, group->id, group->dead_letter_topic);
             round.rows[round.count] = group;
             round.queues[round.count++] =
                 (struct queue_counts){.group = group->id, .positions = positions, .count = count};

@@ -25,12 +25,19 @@ static int compare_histories(const void *key, const void *element)
     return partition_order(position->topic, position->partition, history->topic, history->partition);
 }
 
+const struct group_row *survey_group(const struct survey *survey, struct string id)
+{
+    const struct table *groups = survey->groups;
+
+    return groups->count > 0
+               ? bsearch(&id, table_row(groups, 0), groups->count, sizeof(struct group_row), compare_group_ids)
+               : NULL;
+}
+
 struct lag_history survey_lag_history(const struct survey *survey, struct string id,
                                       const struct lag_position *position)
 {
-    const struct table *groups = survey->groups;
-    const struct group_row *group =
-        groups->count > 0 ? bsearch(&id, table_row(groups, 0), groups->count, sizeof(*group), compare_group_ids) : NULL;
+    const struct group_row *group = survey_group(survey, id);
     const struct partition_history *found =
         group != NULL && group->histories != NULL
             ? bsearch(position, group->histories, (size_t)group->partitions, sizeof(*found), compare_histories)

@@ -1,13 +1,16 @@
 /* A queue's dead letters: why they failed, and their return by common/client/redrive.h. */
 #include "common/base/assert.h"
+#include "common/batch/dead_letter.h"
 #include "common/batch/record_batch.h"
 #include "common/client/redrive.h"
+#include "common/mirror/mirror.h"
 #include "common/wire/error.h"
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/api/record_audit.h"
 #include "controller/console/sample/clock.h"
 #include "controller/console/sample/queue_counts.h"
+#include "controller/console/sample/shared_letters.h"
 #include "wire/describe_configs.h"
 #include "wire/produce.h"
 
@@ -87,7 +90,7 @@ struct partition_offsets *queue_find_letters(struct request *request, struct str
 
 static bool claims_overlap(const struct letters_claim *one, const struct letters_claim *other)
 {
-    return string_equal(one->group, other->group) &&
+    return string_equal(one->topic, other->topic) &&
            (one->partition == UNKNOWN || other->partition == UNKNOWN ||
             (one->partition == other->partition && one->offset == other->offset));
 }
@@ -123,9 +126,32 @@ void queue_release_letters(struct request *request, const struct letters_claim *
     pthread_mutex_unlock(&request->service->throttle_lock);
 }
 
-void get_dead_letters(struct request *request)
+static bool letters_are_shared(struct request *request, struct string topic)
+{
+    return shared_letters_has(shared_letters_topics(request->loop.image, request->arena), topic);
+}
+
+/* Returns the sum of the reasons. */
+static int64_t count_reasons(struct request *request, struct string group, const struct partition_offsets *letters,
+                             size_t count, int64_t reasons[DEAD_REASONS])
 {
     const struct kafka_runner runner = {.call = letters_call, .context = request};
+    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group);
+    const int64_t dead = dead_letters_count(letters, count, &resolved);
+
+    if (!acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, letters->topic) ||
+        !request_await_quota(request, API_FETCH, clock_now_ms())) {
+        reasons[DEAD_UNEXAMINED] = dead;
+    } else if (letters_are_shared(request, letters->topic)) {
+        return shared_letters_count(&runner, request->loop.image, group, letters, count, reasons);
+    } else {
+        dead_reasons_count(&runner, group, &resolved, letters, count, reasons);
+    }
+    return dead;
+}
+
+void get_dead_letters(struct request *request)
+{
     const struct string group = query_text(request, "id", INT16_MAX, REQUIRED);
     struct json_writer *json = request->json;
     size_t count = 0;
@@ -134,16 +160,12 @@ void get_dead_letters(struct request *request)
     if (letters == NULL) {
         return;
     }
-    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group);
-    const int64_t dead = dead_letters_count(letters, count, &resolved);
-    int64_t reasons[DEAD_REASONS] = {[DEAD_UNEXAMINED] = dead};
+    int64_t reasons[DEAD_REASONS] = {0};
+    const int64_t dead = count_reasons(request, group, letters, count, reasons);
 
-    if (acl_view_allows(request->viewer.acls, ACL_READ, ACL_TOPIC, letters->topic) &&
-        request_await_quota(request, API_FETCH, clock_now_ms())) {
-        dead_reasons_count(&runner, group, &resolved, letters, count, reasons);
-    }
     json_begin_object(json);
     json_member_string(json, "topic", letters->topic);
+    json_member_bool(json, "mirror", mirror_topic_is_read_only(request->loop.image, letters->topic));
     json_member_number(json, "dead", dead);
     json_name(json, "reasons");
     json_begin_object(json);
@@ -209,6 +231,21 @@ static bool letters_proceed(void *context)
            !http_request_is_cancelled(run->request->http);
 }
 
+static enum redrive_neighbour letters_neighbour(void *context, int32_t partition, const struct record *record)
+{
+    const struct redrive_request *run = context;
+    const struct image *image = run->request->loop.image;
+    const struct string group = dead_letter_header(record, DEAD_LETTER_HEADER_GROUP);
+
+    if (group.size == 0 || string_equal(group, run->redrive.group) ||
+        !string_equal(queue_dead_letter_topic(image, group), run->redrive.letters->topic)) {
+        return REDRIVE_NO_NEIGHBOUR;
+    }
+    const struct resolved_letters resolved = queue_resolved_letters(image, group);
+
+    return resolved_letters_has(&resolved, partition, record) ? REDRIVE_NEIGHBOUR_RESOLVED : REDRIVE_NEIGHBOUR_PENDING;
+}
+
 static int64_t letters_now_ms(void *context UNUSED)
 {
     return clock_wall_ms();
@@ -260,7 +297,11 @@ static void run_redrive(struct redrive_request *run)
 {
     struct request *request = run->request;
     struct redrive *redrive = &run->redrive;
-    const int64_t dead = dead_letters_count(redrive->letters, redrive->partition_count, &redrive->resolved);
+    int64_t reasons[DEAD_REASONS] = {0};
+    const int64_t dead =
+        letters_are_shared(request, redrive->letters->topic)
+            ? count_reasons(request, redrive->group, redrive->letters, redrive->partition_count, reasons)
+            : dead_letters_count(redrive->letters, redrive->partition_count, &redrive->resolved);
 
     apply_until(request, redrive->letters, redrive->partition_count);
     if (request->failed) {
@@ -338,8 +379,9 @@ static bool find_resolved(struct request *request, struct redrive *redrive)
 
 void redrive_dead_letters(struct request *request)
 {
-    static const struct redrive_ops OPS = {
-        .obstacle = letters_obstacle, .failed = letters_failed, .now_ms = letters_now_ms, .proceed = letters_proceed};
+    static const struct redrive_ops OPS = {.obstacle = letters_obstacle, .failed = letters_failed,
+                                           .now_ms = letters_now_ms, .proceed = letters_proceed,
+                                           .neighbour = letters_neighbour};
     const struct string topics = body_text(request, "topics", REDRIVE_TOPICS_SIZE_MAX, OPTIONAL);
     struct redrive_request run = {
         .request = request,
@@ -366,7 +408,8 @@ void redrive_dead_letters(struct request *request)
         return;
     }
     find_queue(request, redrive);
-    struct letters_claim claim = {.group = redrive->group, .partition = UNKNOWN};
+    struct letters_claim claim = {.topic = redrive->letters != NULL ? redrive->letters->topic : STRING_NULL,
+                                  .partition = UNKNOWN};
 
     if (redrive->letters != NULL && request_authorize(request, ACL_READ, ACL_TOPIC, redrive->letters->topic) &&
         request_authorize(request, ACL_DELETE, ACL_TOPIC, redrive->letters->topic) &&

@@ -4,6 +4,7 @@
 #include "controller/console/api/groups.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/sample/queue_counts.h"
+#include "controller/console/sample/shared_letters.h"
 #include "wire/describe_configs.h"
 
 #define GROUP_RESOURCE 32
@@ -107,6 +108,27 @@ struct partition_offsets *queue_dead_letters(struct request *request, const stru
     return rows;
 }
 
+/* A shared topic must be read to count a queue's letters, which the survey does for all requests. */
+static void member_dead(struct request *request, struct string group, struct string name)
+{
+    const struct image *image = request->loop.image;
+    const struct topic_image *topic = name.size > 0 ? image_topic_by_name(image, name) : NULL;
+    const struct resolved_letters resolved = queue_resolved_letters(image, group);
+    int64_t dead = topic != NULL ? dead_letters_count(queue_dead_letters(request, topic),
+                                                      (size_t)topic_image_partition_count(topic), &resolved)
+                                 : UNKNOWN;
+    const bool shared = dead >= 0 && shared_letters_has(shared_letters_topics(image, request->arena), name);
+
+    if (shared && dead > 0) {
+        const struct group_row *surveyed = survey_group(request_catalog(request)->survey, group);
+
+        dead = surveyed != NULL && surveyed->dead_letters_shared ? surveyed->dead : UNKNOWN;
+    }
+    json_member_string(request->json, "dead_letter_topic", name);
+    json_member_bool(request->json, "dead_letters_shared", shared);
+    json_member_known(request->json, "dead", dead);
+}
+
 bool queue_need(struct request *request, struct named_group *group)
 {
     return group_need(request, group) &&
@@ -138,14 +160,6 @@ void get_queue(struct request *request)
     json_begin_object(json);
     member_counts(json, queue.counts, queue.count);
     member_partitions(json, &queue);
-    const struct string name = member_settings(json, configs);
-    const struct topic_image *topic = name.size > 0 ? image_topic_by_name(request->loop.image, name) : NULL;
-    const struct resolved_letters resolved = queue_resolved_letters(request->loop.image, group.row.id);
-
-    json_member_string(json, "dead_letter_topic", name);
-    json_member_known(json, "dead",
-                      topic != NULL ? dead_letters_count(queue_dead_letters(request, topic),
-                                                         (size_t)topic_image_partition_count(topic), &resolved)
-                                    : UNKNOWN);
+    member_dead(request, group.row.id, member_settings(json, configs));
     json_end_object(json);
 }

@@ -143,7 +143,8 @@ static bool choose_letter(struct request *request, struct chosen_letter *letter)
     const struct partition_offsets *rows = queue_find_letters(request, letter->group, &count);
     const struct topic_image *topic = rows != NULL ? request_topic(request, rows->topic, ACL_READ) : NULL;
 
-    letter->claim = (struct letters_claim){NULL, letter->group, letter->partition, letter->offset};
+    letter->claim =
+        (struct letters_claim){NULL, rows != NULL ? rows->topic : STRING_NULL, letter->partition, letter->offset};
     if (topic == NULL || !request_authorize(request, ACL_DELETE, ACL_TOPIC, rows->topic) ||
         !request_within_quota(request, API_FETCH) || !queue_claim_letters(request, &letter->claim)) {
         return false;

@@ -52,6 +52,7 @@ export const topicHref = (name: string, tab?: string, query?: Query) =>
     href(tab ? ["topics", name, tab] : ["topics", name], query);
 export const mirrorHref = (link: string, topic?: string) => href(["mirrors", link], { topic });
 export const nodeHref = (id: number | string) => href(["nodes", id]);
+export const diskHref = ({ node, path }: Schema<"Disk">) => href(["disks", node], { path });
 export const groupHref = (group: Schema<"Group">) =>
     href([group.type === "share" ? "queue" : "group"], { id: percentDecode(group.query_id) });
 

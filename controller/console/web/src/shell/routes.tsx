@@ -8,6 +8,7 @@ import { Clients } from "../screens/access/clients";
 import { Quotas } from "../screens/access/quotas";
 import { Users } from "../screens/access/users";
 import { Balancer } from "../screens/cluster/balancer";
+import { DiskScreen } from "../screens/cluster/disk";
 import { Disks } from "../screens/cluster/disks";
 import { Events } from "../screens/cluster/events";
 import { NodeScreen } from "../screens/cluster/node";
@@ -44,6 +45,9 @@ function route({ path: [first = "", second, tab], params }: Address): Route | un
     }
     if (first === "nodes" && node !== undefined) {
         return { title: `Node ${node}`, screen: <NodeScreen id={node} tab={tab} /> };
+    }
+    if (first === "disks" && node !== undefined && params.path) {
+        return { title: "Disk", screen: <DiskScreen node={node} path={params.path} />, needs: "Describe" };
     }
     if (first === "group" && params.id !== undefined) {
         return { title: "Group", screen: <GroupScreen key={params.id} id={params.id} />, needs: "details" };

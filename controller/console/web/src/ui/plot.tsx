@@ -1,10 +1,11 @@
 // A time series of one or two lines. The legend has the latest values, or those under the pointer.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { clock, recentTime } from "../text/format";
+import { type Columns, withForecast, withGaps } from "../text/points";
 import { known } from "./page";
 
-interface PlotProps {
+export interface PlotProps {
     title: string;
     /** Milliseconds since 1970. */
     time: number[];
@@ -14,6 +15,8 @@ interface PlotProps {
     tick?: (value: number) => string;
     /** The vertical axis ends at a power of two. */
     binary?: boolean;
+    /** Continues a single line to the time when it reaches zero, which is null if it is unknown. */
+    forecast?: { zeroInMs: number | null; text: string | null };
 }
 
 const HEIGHT = 116;
@@ -33,6 +36,7 @@ function options(element: HTMLElement, props: PlotProps, onPoint: (index: number
     const tick = props.tick ?? compact.format;
     const axis = { stroke: () => style.color, font: `11px ${style.fontFamily}`, ticks: { show: false }, gap: 4 };
     const first = { stroke: () => style.borderLeftColor, fill: () => style.borderBottomColor };
+    const lines = props.forecast ? 2 : props.lines.length;
     const second = { stroke: () => style.borderRightColor, dash: [4, 3] };
     return {
         width: element.clientWidth,
@@ -50,7 +54,7 @@ function options(element: HTMLElement, props: PlotProps, onPoint: (index: number
             { ...axis, size: 20, space: 70, grid: { show: false }, values: timeLabels },
             {
                 ...axis,
-                size: props.binary ? 50 : 34,
+                size: props.binary ? 54 : 38,
                 grid: { stroke: () => style.borderTopColor, width: 1 },
                 splits: (_plot, _axis, _min, max) => [0, max / 2, max],
                 values: (_plot, values) => values.map((value) => (value ? tick(value).replace(".0 ", " ") : "0")),
@@ -58,7 +62,11 @@ function options(element: HTMLElement, props: PlotProps, onPoint: (index: number
         ],
         series: [
             {},
-            ...props.lines.map((_line, i) => ({ ...(i ? second : first), width: 1.5, points: { show: false } })),
+            ...Array.from({ length: lines }, (_line, i) => ({
+                ...(i ? second : first),
+                width: 1.5,
+                points: { show: false },
+            })),
         ],
     };
 }
@@ -76,35 +84,53 @@ function timeLabels(plot: uPlot, times: number[]): string[] {
 }
 
 export function Plot(props: PlotProps) {
-    const { title, time, lines, format } = props;
+    const { title, time, lines, format, forecast } = props;
+    const data = useMemo((): Columns => {
+        const samples = withGaps([time, ...lines.map((line) => line.values)]);
+        return forecast ? withForecast(samples, forecast.zeroInMs) : samples;
+    }, [time, forecast?.zeroInMs]);
     const box = useRef<HTMLDivElement>(null);
     const plot = useRef<uPlot | undefined>(undefined);
     const [pointed, setPointed] = useState<number | null>(null);
     useEffect(() => {
         const element = box.current as HTMLElement;
-        const made = new uPlot(options(element, props, setPointed), [[], ...lines.map(() => [])], element);
+        const made = new uPlot(options(element, props, setPointed), data, element);
         const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
         observer.observe(element);
+        // A canvas keeps the former theme's colours until it is drawn again.
+        const redraw = () => made.redraw(false);
+        const scheme = matchMedia("(prefers-color-scheme: dark)");
+        const theme = new MutationObserver(redraw);
+        scheme.addEventListener("change", redraw);
+        theme.observe(document.documentElement, { attributeFilter: ["data-theme"] });
         plot.current = made;
         return () => {
+            scheme.removeEventListener("change", redraw);
+            theme.disconnect();
             observer.disconnect();
             made.destroy();
         };
     }, []);
-    useEffect(() => plot.current?.setData([time, ...lines.map((line) => line.values)]), [time]);
+    useEffect(() => plot.current?.setData(data), [data]);
     return (
         <section class="card panel">
             <div class="caption">
                 <h2>{title}</h2>
-                <span class="muted">{pointed !== null && known(time[pointed], recentTime)}</span>
+                <span class="muted">{pointed !== null && known(data[0][pointed], recentTime)}</span>
             </div>
             <dl class="legend">
-                {lines.map(({ label, values }) => (
+                {lines.map(({ label, values }, i) => (
                     <div key={label}>
                         <dt>{label}</dt>
-                        <dd>{known(values.at(pointed ?? -1), format) ?? "–"}</dd>
+                        <dd>{known(pointed === null ? values.at(-1) : data[i + 1]?.[pointed], format) ?? "–"}</dd>
                     </div>
                 ))}
+                {forecast && (
+                    <div>
+                        <dt>Forecast</dt>
+                        <dd>{forecast.text ?? "–"}</dd>
+                    </div>
+                )}
             </dl>
             <div ref={box} class="plot" role="img" aria-label={`Plot: ${title}`} />
         </section>

@@ -1,5 +1,6 @@
 // What a view shows instead of its content, or above it: loading, empty, refused, failed, out of date.
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext } from "preact/hooks";
 import type { ApiError } from "../api/client";
 import type { Resource } from "../api/poll";
 import { capitalize, recentTime } from "../text/format";
@@ -29,9 +30,10 @@ export const Refused = ({ reason }: { reason: string }) => (
     </Empty>
 );
 
-export function Notice({ tone, children }: { tone: Tone; children: ComponentChildren }) {
+/** With `stale`, the style sheet takes the colour out of the page's numbers and good states. */
+export function Notice({ tone, stale, children }: { tone: Tone; stale?: boolean; children: ComponentChildren }) {
     return (
-        <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : undefined}>
+        <div class={`notice ${tone}${stale ? " stale" : ""}`} role={tone === "bad" ? "alert" : undefined}>
             <Icon name={tone} />
             <p>{children}</p>
         </div>
@@ -57,15 +59,20 @@ export function Failure({ error }: { error: ApiError }) {
     );
 }
 
+/** Whether the frame says that the controller is silent, which then goes for all of its views. */
+export const ControllerSilent = createContext(false);
+
 /** The content of a resource once it has loaded, with a warning while it is out of date. */
 export function Loaded<T>({ resource, children }: { resource: Resource<T>; children: (data: T) => ComponentChildren }) {
-    const { data, error, time = 0 } = resource;
+    const { data, error, stale, time = 0 } = resource;
+    const silent = useContext(ControllerSilent);
     if (data === undefined) return error ? <Failure error={error} /> : <Loading />;
     return (
         <>
-            {error && (
-                <Notice tone="bad">
-                    <ErrorText error={error} /> This is the state of {recentTime(time)}. Retrying…
+            {stale && !silent && (
+                <Notice tone={error ? "bad" : "warn"} stale>
+                    {error ? <ErrorText error={error} /> : "The response is late."} This is the state of{" "}
+                    {recentTime(time)}. {error && "Retrying…"}
                 </Notice>
             )}
             {children(data)}

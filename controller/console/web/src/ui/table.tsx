@@ -86,7 +86,7 @@ export function Table<Row, Sort>({ label, columns, rows, rowKey, busy, ...sortab
                     {rows.map((row) => (
                         <tr key={rowKey(row)}>
                             {columns.map(({ title, kind, cell }) => (
-                                <td key={title} class={kind}>
+                                <td key={title} class={kind} data-title={title}>
                                     {cell(row) ?? NOTHING}
                                 </td>
                             ))}

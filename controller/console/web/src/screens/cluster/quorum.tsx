@@ -13,8 +13,17 @@ import { Name } from "../../ui/text";
 
 type Member = Schema<"QuorumMember">;
 
-const server = ({ id, role }: Member) =>
-    role === "observer" ? <a href={nodeHref(id)}>Node {id}</a> : `Controller ${id}`;
+function server({ id, role, console }: Member) {
+    if (role === "observer") return <a href={nodeHref(id)}>Node {id}</a>;
+    return console ? (
+        <a href={`${console}${location.hash}`} title="Open its console">
+            Controller {id}
+        </a>
+    ) : (
+        `Controller ${id}`
+    );
+}
+
 const state = (online: boolean) => <Status tone={online ? "good" : "bad"}>{online ? "Online" : "Unreachable"}</Status>;
 
 const COLUMNS: Column<Member>[] = [
@@ -60,7 +69,7 @@ function Numbers({ quorum: { leader, epoch, high_watermark, members } }: { quoru
 
 function Content() {
     return (
-        <Loaded resource={useResource(source("/quorum", {}), 2000)}>
+        <Loaded resource={useResource(source("/quorum", {}))}>
             {(quorum) => (
                 <>
                     <Numbers quorum={quorum} />

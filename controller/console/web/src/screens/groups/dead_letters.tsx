@@ -23,6 +23,8 @@ interface Queue {
 /** The controller reads records for each response, so it is asked less often than for counts. */
 const INTERVAL_MS = 15_000;
 
+export const STANDBY_REFUSAL = "The queue is a read-only mirror. Handle its dead letters at the source, or promote it.";
+
 const REASONS: Record<keyof Letters["reasons"], string> = {
     rejected: "rejected",
     out_of_attempts: "out of attempts",
@@ -119,8 +121,9 @@ function ReturnDialog({ id, topics, letters, onClose }: Queue & Closable & { let
 
 function ReturnAction({ letters, ...queue }: Queue & { letters: Letters }) {
     const needs = (operation: "Read" | "Delete") => aclRefusal(letters.operations, operation, letters.topic);
+    const refusal = letters.mirror ? STANDBY_REFUSAL : (needs("Read") ?? needs("Delete"));
     return (
-        <Action label="Return" of={`the dead letters of ${queue.id}`} refusal={needs("Read") ?? needs("Delete")}>
+        <Action label="Return" of={`the dead letters of ${queue.id}`} refusal={refusal}>
             {(close) => <ReturnDialog {...queue} letters={letters} onClose={close} />}
         </Action>
     );

@@ -11,6 +11,7 @@ import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { type Column, PagedTable } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
+import { LagHistory } from "../histories";
 import { DeleteOffsets, unreadTopics } from "./delete_offsets";
 import { GroupState } from "./groups";
 import { lagCaveats, lagText, lagTimeText } from "./lag";
@@ -46,7 +47,8 @@ function DeleteGroup({ id, share, onClose }: { id: string; share: boolean } & Cl
     return (
         <Confirm verb="Delete group" name={id} action={remove} onClose={onClose}>
             {share
-                ? "This deletes what it knows of finished records. Its topics and settings stay."
+                ? "This deletes what it knows of finished jobs. Its topics and settings stay, so finished jobs " +
+                  "run again, unless its share.auto.offset.reset skips them."
                 : "This deletes its committed offsets. Its next consumers start where their auto.offset.reset says."}
         </Confirm>
     );
@@ -115,6 +117,7 @@ export function GroupScreen({ id }: { id: string }) {
                     <>
                         <Numbers detail={detail} />
                         {lagCaveats(detail.group) && <Notice tone="info">{lagCaveats(detail.group)}</Notice>}
+                        {detail.group.type !== "share" && <LagHistory id={id} />}
                         <Tabs tabs={TABS} current={tab} href={(next) => href(["group"], { id, tab: next })} />
                         {tab === "members" ? <Members members={detail.members} /> : <Partitions id={id} />}
                     </>

@@ -11,6 +11,7 @@ import { Empty, Loaded, Notice } from "../../ui/states";
 import { Status } from "../../ui/status";
 import { type Column, numeric, PagedTable } from "../../ui/table";
 import { Name } from "../../ui/text";
+import { QueueHistory } from "../histories";
 import { DeadLetters } from "./dead_letters";
 import { Actions, Members } from "./group";
 import { GroupState } from "./groups";
@@ -33,6 +34,10 @@ const COUNTS: [keyof Schema<"QueueCounts">, string, string][] = [
 /** Kafka calls a group without members Empty, which on a queue reads as if it had no records. */
 const QueueState = ({ state }: { state: string }) =>
     state === "Empty" ? <Status tone="idle">No workers</Status> : <GroupState state={state} />;
+
+/** A shared dead-letter topic may be too large to count, and its letters must be within reach all the same. */
+const mayHaveLetters = ({ dead, dead_letters_shared }: Pick<Queue, "dead" | "dead_letters_shared">) =>
+    dead === null ? dead_letters_shared : dead > 0;
 
 function recordLink({ topic, partition }: Partition, offset: Int) {
     const query = { from: "offset", offset, partition, message: `${partition}-${offset}` };
@@ -114,11 +119,12 @@ export function QueueScreen({ id }: { id: string }) {
                 {(queue) => (
                     <>
                         <Numbers queue={queue} />
-                        {!!queue.dead && detail && (
+                        {mayHaveLetters(queue) && detail && (
                             <Notice tone="warn">
                                 <DeadLetters label="Dead letters: " id={id} topics={detail.group.topics} />
                             </Notice>
                         )}
+                        <QueueHistory id={id} />
                         <Tabs tabs={TABS} current={tab} href={(next) => href(["queue"], { id, tab: next })} />
                         {tab === "members" ? (
                             detail && <Members members={detail.members} />
@@ -139,10 +145,11 @@ export function QueueScreen({ id }: { id: string }) {
 const COLUMNS: Columns<"/queues"> = [
     { title: "Queue", sort: "id", cell: (queue) => <Name value={queue.id} href={groupHref(queue)} /> },
     ...COUNTS.map(([field, title, hint]) => numeric<Schema<"QueueSummary">, typeof field>(title, field, count, hint)),
-    numeric("Dead", "dead", count, "Records in the dead-letter topic"),
+    numeric("Dead", "dead", count, "Its records in the dead-letter topic"),
     {
         title: "Reasons",
-        cell: (queue) => (queue.dead ? <DeadLetters id={percentDecode(queue.query_id)} topics={queue.topics} /> : null),
+        cell: (queue) =>
+            mayHaveLetters(queue) ? <DeadLetters id={percentDecode(queue.query_id)} topics={queue.topics} /> : null,
     },
     {
         title: "Oldest",

@@ -1,9 +1,9 @@
 // Transactional ids, and for how long their transactions have been open.
 import { source } from "../../api/client";
 import type { Schema } from "../../api/types";
-import { count, durationMs, words } from "../../text/format";
+import { durationMs, words } from "../../text/format";
 import { type Columns, List } from "../../ui/list";
-import { known, Page } from "../../ui/page";
+import { Page } from "../../ui/page";
 import { Status } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
@@ -14,17 +14,23 @@ function State({ transaction: { state } }: { transaction: Schema<"Transaction"> 
     return <Status tone={tone}>{words(state)}</Status>;
 }
 
+const identity = ({ id, client }: Schema<"Transaction">) => (
+    <>
+        <Name value={id} />
+        <small>{client && <Name value={client} />}</small>
+    </>
+);
+
 const COLUMNS: Columns<"/transactions"> = [
-    { title: "Transactional id", sort: "id", cell: ({ id }) => <Name value={id} /> },
+    { title: "Transactional id and client", sort: "id", cell: identity },
     { title: "State", sort: "state", cell: (transaction) => <State transaction={transaction} /> },
     { title: "Topics", cell: ({ topics }) => <TopicLinks topics={topics} /> },
-    numeric("Partitions", "partitions", count),
     {
-        title: "Open for",
-        sort: "started",
-        kind: "number",
-        cell: (row) => known(row.started, (time) => durationMs(Date.now() - time)),
+        title: "Partitions",
+        sort: "partitions",
+        cell: (row) => (row.partition_list ? <Name value={row.partition_list} /> : null),
     },
+    numeric("Open for", "age_ms", durationMs),
     numeric("Timeout", "timeout_ms", durationMs),
     numeric("Producer id", "producer_id", String),
     numeric("Epoch", "producer_epoch", String),
@@ -38,7 +44,8 @@ export const Transactions = () => (
             source={(query) => source("/transactions", { query })}
             columns={COLUMNS}
             rowKey={(row) => `${row.producer_id}`}
-            sort="started"
+            sort="age_ms"
+            order="desc"
             empty="A producer with a transactional.id appears here once it has initialized."
         />
     </Page>

@@ -1,86 +1,30 @@
 // The home page: the verdict first, then numbers, plots, work in progress, hot spots and events.
+import { useContext } from "preact/hooks";
 import { source } from "../../api/client";
 import { useResource } from "../../api/poll";
 import { useSession, viewRefusal } from "../../api/session";
 import type { Schema } from "../../api/types";
-import { href, linkHref } from "../../shell/address";
-import { capitalize, count, percent, plural, recentTime } from "../../text/format";
-import { Icon } from "../../ui/icon";
+import { href } from "../../shell/address";
+import { count, percent, recentTime } from "../../text/format";
 import { Card, Figure, Figures, known, useTitle } from "../../ui/page";
-import { Loaded, Notice } from "../../ui/states";
+import { ControllerSilent, Loaded, Notice } from "../../ui/states";
 import { diskTone } from "../../ui/status";
-import { Sentence, Text } from "../../ui/text";
+import { Text } from "../../ui/text";
 import { EventText } from "../cluster/events";
 import { Tiering } from "../topics/tiering";
 import { HotSpots } from "./hot_spots";
 import { Plots } from "./plots";
+import { Verdict } from "./verdict";
 import { Work } from "./work";
 
 type Overview = Schema<"Overview">;
 
 const EVENTS_SHOWN = 10;
-const REASONS_SHOWN = 20;
-const REMEDIES_SHOWN = 3;
 
-function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
-    const { healthy, reasons, verdict } = overview;
-    const unavailable =
-        overview.active_controller === null ||
-        overview.offline_partitions ||
-        overview.under_min_isr_partitions ||
-        overview.unwritable_partitions;
-    const remedies = [...new Set(reasons.flatMap((reason) => reason.remedy ?? []))].slice(0, REMEDIES_SHOWN);
-    const tone = stale ? "idle" : healthy ? "good" : unavailable ? "bad" : "warn";
-    const clauses = reasons.slice(0, REASONS_SHOWN).map((reason, i) => (
-        <span key={reason.text}>
-            <Sentence value={i ? reason.text : capitalize(reason.text)} href={linkHref(reason)} />
-            {reason.since !== null && ` since ${recentTime(reason.since)}`}
-            {i < reasons.length - 1 ? "; " : "."}
-            {i === REASONS_SHOWN - 1 && reasons.length > REASONS_SHOWN && `and ${reasons.length - REASONS_SHOWN} more.`}
-        </span>
-    ));
-    return (
-        <div class={`verdict ${tone}`}>
-            <Icon name={tone} />
-            <div>
-                <h1>
-                    {reasons.length ? (
-                        clauses
-                    ) : healthy ? (
-                        `The cluster ${stale ? "was" : "is"} healthy.`
-                    ) : (
-                        <Text value={verdict} />
-                    )}
-                </h1>
-                <p>
-                    {plural(overview.topics, "topic")} with {plural(overview.partitions, "partition")}, internal ones
-                    included · as of {recentTime(overview.time)}
-                </p>
-                {!!overview.unwritable_partitions && (
-                    <p>
-                        <a href={linkHref({ link: "topics", target: null })}>
-                            {plural(overview.unwritable_partitions, "partition")} cannot be written to
-                        </a>
-                        .
-                    </p>
-                )}
-                {remedies.map((remedy) => (
-                    <p key={remedy}>What to do: {remedy}</p>
-                ))}
-                {overview.notices.map((notice) => (
-                    <p key={notice.text}>
-                        Note: <Sentence value={notice.text} href={linkHref(notice)} />.
-                    </p>
-                ))}
-            </div>
-        </div>
-    );
-}
-
-function KeyNumbers({ overview }: { overview: Overview }) {
+function KeyNumbers({ overview, stale }: { overview: Overview; stale: boolean }) {
     const { nodes, nodes_online, controllers, controllers_online, active_controller, fullest_disk_percent } = overview;
     // Without an active controller nobody records that a partition has lost a replica.
-    const current = (value: number | null) => (active_controller === null ? null : value);
+    const current = (value: number | null) => (stale || active_controller === null ? null : value);
     const partitions = (label: string, value: number | null, tone: "warn" | "bad") => (
         <Figure
             label={label}
@@ -92,15 +36,15 @@ function KeyNumbers({ overview }: { overview: Overview }) {
     );
     return (
         <Figures>
-            <Figure label="Nodes online" tone={nodes_online < nodes && "warn"}>
-                {nodes_online} / {nodes}
+            <Figure label="Nodes online" tone={!stale && nodes_online < nodes && "warn"}>
+                {stale ? null : `${nodes_online} / ${nodes}`}
             </Figure>
             <Figure
                 label="Controllers online"
-                tone={(controllers_online ?? controllers) < controllers && "warn"}
-                note={known(active_controller, (id) => `active: ${id}`) ?? ""}
+                tone={!stale && (controllers_online ?? controllers) < controllers && "warn"}
+                note={known(stale ? null : active_controller, (id) => `active: ${id}`) ?? ""}
             >
-                {known(controllers_online, (online) => `${online} / ${controllers}`)}
+                {known(stale ? null : controllers_online, (online) => `${online} / ${controllers}`)}
             </Figure>
             {partitions("Offline", current(overview.offline_partitions), "bad")}
             {partitions("Under-replicated", current(overview.under_replicated_partitions), "warn")}
@@ -131,13 +75,14 @@ function RecentEvents({ events }: Pick<Overview, "events">) {
 export function Home() {
     useTitle("Home");
     const refusal = viewRefusal(useSession(), "Describe");
-    const resource = useResource(source("/overview", {}), 2000);
+    const resource = useResource(source("/overview", {}));
+    const stale = useContext(ControllerSilent) || !!resource.stale;
     return (
         <Loaded resource={resource}>
             {(overview) => (
                 <>
-                    <Verdict overview={overview} stale={!!resource.error} />
-                    <KeyNumbers overview={overview} />
+                    <Verdict overview={overview} stale={stale} />
+                    <KeyNumbers overview={overview} stale={stale} />
                     {overview.tiering && <Tiering totals={overview.tiering} />}
                     {refusal ? (
                         <Notice tone="info">

@@ -1,7 +1,7 @@
 // The top five partitions, groups, disks and clients.
 
 import type { Schema } from "../../api/types";
-import { groupHref, href, nodeHref, topicHref } from "../../shell/address";
+import { diskHref, groupHref, href, topicHref } from "../../shell/address";
 import { byteRate, decimal, percent } from "../../text/format";
 import { Card } from "../../ui/page";
 import { Bar } from "../../ui/status";
@@ -50,15 +50,15 @@ export function HotSpots({ overview }: { overview: Schema<"Overview"> }) {
     }));
     const disks = overview.fullest_disks.map((disk) => ({
         name: `Node ${disk.node} · ${disk.path.split("/").findLast(Boolean)}`,
-        href: nodeHref(disk.node),
+        href: diskHref(disk),
         value: disk.used_percent ?? 0,
         text: percent(disk.used_percent ?? 0),
     }));
     const clients = overview.busiest_clients.map((client) => ({
-        name: `${client.client_id || client.address} → node ${client.node}`,
-        href: href(["clients"], { search: client.client_id || client.address }),
-        value: client.bytes_per_second ?? 0,
-        text: byteRate(client.bytes_per_second ?? 0),
+        name: client.client_id || client.principal,
+        href: href(["clients"], { search: client.client_id || client.principal }),
+        value: client.bytes_per_second,
+        text: byteRate(client.bytes_per_second),
     }));
     return (
         <div class="quarters">

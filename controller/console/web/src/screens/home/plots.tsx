@@ -1,37 +1,14 @@
-// The live plots of the last 15 minutes. Each poll asks only for the points that are new.
-import { useEffect, useState } from "preact/hooks";
-import { load, source } from "../../api/client";
-import { poll } from "../../api/poll";
+// The live plots of the cluster's last 15 minutes.
+import { source } from "../../api/client";
+import { useSeries } from "../../api/series";
 import type { Schema } from "../../api/types";
 import { byteRate, bytes, decimal, milliseconds } from "../../text/format";
 import { Plot } from "../../ui/plot";
 
 type Series = Schema<"Series">;
 
-const POINTS_MAX = 900;
-
-function append(old: Series, added: Series): Series {
-    const names = Object.keys(added) as (keyof Series)[];
-    return Object.fromEntries(names.map((name) => [name, [...old[name], ...added[name]].slice(-POINTS_MAX)])) as Series;
-}
-
-function useSeries(): Series | undefined {
-    const [series, setSeries] = useState<Series>();
-    useEffect(() => {
-        let all: Series | undefined;
-        return poll(async (signal) => {
-            // The home page reports a controller that does not respond; the plots just stand still.
-            const added = await load(source("/series", { query: { since: all?.time.at(-1) } }), signal).catch(() => {});
-            if (!added) return;
-            all = all ? append(all, added) : added;
-            setSeries(all);
-        }, 1000);
-    }, []);
-    return series;
-}
-
 export function Plots() {
-    const series = useSeries();
+    const series = useSeries((since) => source("/series", { query: { since } }), 1000);
     const time = series?.time ?? [];
     const line = (label: string, name: keyof Series) => ({ label, values: series?.[name] ?? [] });
     const perSecond = (value: number) => `${decimal(value)}/s`;

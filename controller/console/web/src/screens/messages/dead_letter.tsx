@@ -6,6 +6,7 @@ import { Action } from "../../ui/action";
 import { FormDialog } from "../../ui/dialog";
 import { Notice } from "../../ui/states";
 import { Text } from "../../ui/text";
+import { STANDBY_REFUSAL } from "../groups/dead_letters";
 import { MessageForm, type SendQuery } from "./produce";
 import type { Reader } from "./read";
 
@@ -36,9 +37,10 @@ interface LetterProps {
     editRefusal?: string;
 }
 
-export function DeadLetterActions({ topic, message, letter, files, refusal, editRefusal }: LetterProps) {
+export function DeadLetterActions({ topic, message, letter, files, editRefusal, ...props }: LetterProps) {
     if (letter.resolved)
         return <Notice tone="info">This dead letter was returned or discarded. No redrive returns it.</Notice>;
+    const refusal = topic.mirror ? STANDBY_REFUSAL : props.refusal;
     const query = { id: letter.queue, partition: message.partition, offset: message.offset };
     const headers = message.headers.filter(({ key }) => !DROPPED_HEADER.test(key?.data ?? ""));
     const giveBack = async (body: Schema<"NewMessage">, options: SendQuery) => {

@@ -13,6 +13,7 @@ import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Loaded, Notice, Refused } from "../../ui/states";
 import { toast } from "../../ui/toast";
 import { GroupList } from "../groups/groups";
+import { TrafficHistory } from "../histories";
 import { Browser } from "../messages/browser";
 import { Produce } from "../messages/produce";
 import { topicSchemasHref } from "../schemas/schemas";
@@ -234,6 +235,7 @@ export function TopicScreen({ name, tab }: { name: string; tab?: string }) {
                                 }}
                             />
                         )}
+                        <TrafficHistory topic={name} />
                         <Tabs tabs={tabsOf(detail)} current={current} href={(next) => topicHref(name, next)} />
                         <Content detail={detail} tab={current} />
                     </>
