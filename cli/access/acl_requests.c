@@ -4,7 +4,6 @@
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "common/acl/acl_input.h"
-#include "common/sasl/membership.h"
 #include "common/wire/error.h"
 #include "wire/create_acls.h"
 #include "wire/delete_acls.h"
@@ -191,14 +190,12 @@ static bool is_unknown_user(struct server *server, struct string name)
 void acls_warn_of_principal(struct server *server, const struct acl *acl)
 {
     const struct string principal = acl->principal;
-    const struct string name = {principal.data + strlen(PRINCIPAL_PREFIX), principal.size - strlen(PRINCIPAL_PREFIX)};
+    const struct string name = acl_scram_name(principal);
     const char *warning = acl_input_warning(acl, !acl_names_group(principal) || acls_groups_on(server));
 
     if (warning != NULL) {
         cli_note("warning: %.*s: %s", STRING_ARGS(principal), warning);
-    } else if (acl_names_user(principal) && !string_is(name, "*") && !string_equal(principal, PRINCIPAL_ANONYMOUS) &&
-               memchr(name.data, '=', name.size) == NULL && is_unknown_user(server, name)) {
-        cli_note("warning: there is no SCRAM user %.*s; unless it authenticates in another way, check the name or "
-                 "create the user", STRING_ARGS(name));
+    } else if (name.data != NULL && is_unknown_user(server, name)) {
+        cli_note("warning: " ACL_UNKNOWN_USER_FORMAT, STRING_ARGS(name));
     }
 }

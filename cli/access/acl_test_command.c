@@ -6,7 +6,7 @@
 #include "cli/client/configs.h"
 #include "cli/text/acl_text.h"
 #include "cli/text/text.h"
-#include "common/acl/groups.h"
+#include "common/acl/acl_input.h"
 #include "common/security/acl_verdict.h"
 #include "common/wire/error.h"
 
@@ -61,14 +61,15 @@ static bool read_question(const struct arguments *arguments, struct acl_test *te
         !acl_read_host(host != NULL ? host : "*", arena, question)) {
         return false;
     }
-    if (question->operation < ACL_READ || question->pattern_type != ACL_LITERAL ||
-        string_equal(question->name, ACL_WILDCARD)) {
-        cli_error("acl test takes one operation and one resource, not All, any or a pattern");
+    const char *problem = acl_question_problem(question);
+
+    /* A wrong operation has a more helpful message of its own. */
+    if (problem != NULL && (question->operation < ACL_READ || acl_check_operation(question))) {
+        cli_error("%s", problem);
         cli_hint("for example: millrace acl test alice Write topic:orders");
-        return false;
     }
     test->groups = read_groups(arguments, arena);
-    return acl_check_operation(question);
+    return problem == NULL;
 }
 
 static void take_setting(struct acl_test *test, const struct describe_configs_response_results_configs *config)

@@ -2,6 +2,7 @@
 #include "cli/access/access_commands.h"
 #include "cli/access/quota_text.h"
 #include "cli/client/cluster.h"
+#include "common/metadata/quota_input.h"
 #include "common/wire/error.h"
 #include "wire/alter_client_quotas.h"
 #include "wire/describe_client_quotas.h"
@@ -291,11 +292,29 @@ static void print_change(struct cli *cli, struct quota_image *quota, int count, 
     }
 }
 
+/* Only for setting: a quota that another tool has stored under any name can be listed and removed. False after an
+ * error line. */
+static bool normalize_names(struct quota_entity *entity)
+{
+    const struct quota_entity typed = *entity;
+    const char *problem = quota_entity_normalize(entity);
+
+    if (problem != NULL) {
+        cli_error("the entity is not valid: %s", problem);
+    } else if (quota_entity_compare(&typed, entity) != 0) {
+        cli_note("warning: " QUOTA_NORMALIZED_TEXT);
+    }
+    return problem == NULL;
+}
+
 static int set_quotas(struct cli *cli, struct quota_words *words)
 {
     if (words->components == 0 || words->kinds == 0) {
         cli_error("quota set needs an entity and at least one KEY=VALUE");
         cli_hint("for example: millrace quota set user:alice produce=10MiB/s");
+        return EXIT_USAGE;
+    }
+    if (!normalize_names(&words->quota.entity)) {
         return EXIT_USAGE;
     }
     struct server *server = cli_node(cli);

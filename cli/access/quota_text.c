@@ -2,6 +2,7 @@
 #include "cli/access/quota_text.h"
 
 #include "common/acl/ip_address.h"
+#include "common/metadata/quota_input.h"
 
 #include <inttypes.h>
 
@@ -45,13 +46,9 @@ const char *quota_parse_component(const char *text, struct arena *arena, struct 
         entity->components[type].match = QUOTA_DEFAULT;
         return NULL;
     }
-    if (name.size == 0) {
-        return "the name is missing; the default is written as *";
-    }
-    if (string_is(name, "\\*")) {
-        name = STRING("*");
-    } else if (name.data[name.size - 1] == '*') {
-        return "a quota applies to one name, or to the default (*), but not to a prefix";
+    name = string_is(name, "\\*") ? STRING("*") : name;
+    if (quota_name_problem(name) != NULL) {
+        return quota_name_problem(name);
     }
     if (type == QUOTA_IP) {
         if (!ip_address_parse(name, &address)) {

@@ -5,6 +5,7 @@
 #include "cli/client/session.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/users.h"
+#include "common/acl/acl_input.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 #include "common/sasl/scram_pair.h"
@@ -13,7 +14,6 @@
 #include "wire/describe_user_scram_credentials.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 /* What a user has: one credential for each SCRAM. */
 #define CREDENTIALS_MAX 2
@@ -183,6 +183,7 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
 int user_create_command(struct cli *cli)
 {
     const char *name = cli->arguments.values[0];
+    const char *warning = acl_user_name_warning(string_of(name));
     enum sasl_mechanism mechanisms[CREDENTIALS_MAX + 1];
     char password[PASSWORD_MAX];
     struct server *server;
@@ -191,8 +192,8 @@ int user_create_command(struct cli *cli)
     if (!take_mechanisms(cli, mechanisms)) {
         return EXIT_USAGE;
     }
-    if (strcmp(name, "*") == 0 || strcmp(name, "ANONYMOUS") == 0 || strncasecmp(name, "User:", 5) == 0) {
-        cli_note("warning: in ACLs and quotas, \"%s\" does not stand for this user alone; choose another name", name);
+    if (warning != NULL) {
+        cli_note("warning: user \"%s\": %s", name, warning);
     }
     if (password_read(cli, name, password)) {
         server = cli_admin(cli);

@@ -254,8 +254,7 @@ static int promote_mirrors(struct mirror_run *run)
         return EXIT_FAILED;
     }
     if (run->left_out > 0) {
-        cli_note("notice: the source has deleted %zu topic%s, whose mirrors stay read-only; to use them too: "
-                 "millrace mirror failover %s", run->left_out, plural_s((int64_t)run->left_out), run->link.data);
+        cli_note("notice: %s", mirror_left_out_text(run->left_out, run->link, &run->arena).data);
     }
     if (run->status.view.topic_count == 0) {
         cli_error("cannot promote link %s: it has no mirror", run->link.data);

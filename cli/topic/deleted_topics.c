@@ -153,8 +153,7 @@ static void print_undeleted(struct cli *cli, const struct tier_tombstone *topic,
     char age[DURATION_TEXT_MAX];
 
     if (topic->backup_incomplete) {
-        cli_note("warning: the backup before the deletion of %.*s was not complete, so its newest records may be lost",
-                 STRING_ARGS(topic->name));
+        cli_note("warning: " TIER_INCOMPLETE_BACKUP_FORMAT, STRING_ARGS(topic->name));
     }
     if (cli->json) {
         struct json_writer *json = cli_json_begin(cli);

@@ -4,6 +4,7 @@
 #include "common/acl/ip_address.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 static bool spells(struct string text, const char *name)
 {
@@ -114,4 +115,38 @@ const char *acl_input_warning(const struct acl *acl, bool groups_on)
     }
     return string_starts_with(principal, STRING("User:group:")) ? "this is a user; a group of users is Group:NAME"
                                                                 : NULL;
+}
+
+struct string acl_scram_name(struct string principal)
+{
+    const size_t prefix = strlen("User:");
+
+    if (!acl_names_user(principal) || string_equal(principal, ACL_EVERY_PRINCIPAL) ||
+        string_is(principal, "User:ANONYMOUS") || memchr(principal.data, '=', principal.size) != NULL) {
+        return STRING_NULL;
+    }
+    return (struct string){principal.data + prefix, principal.size - prefix};
+}
+
+const char *acl_user_name_warning(struct string name)
+{
+    const size_t prefix = strlen("User:");
+
+    if (string_equal(name, ACL_WILDCARD) || string_is(name, "ANONYMOUS") ||
+        (name.size >= prefix && strncasecmp(name.data, "User:", prefix) == 0)) {
+        return "in ACLs and quotas, this name does not stand for this user alone; choose another name";
+    }
+    if (name.size > 0 && (name.data[0] == ' ' || name.data[name.size - 1] == ' ')) {
+        return "the name begins or ends with a space, which its clients must send too; choose another name";
+    }
+    return NULL;
+}
+
+const char *acl_question_problem(const struct acl *question)
+{
+    if (question->operation < ACL_READ || question->pattern_type != ACL_LITERAL ||
+        string_equal(question->name, ACL_WILDCARD)) {
+        return "a test takes one operation and one resource, not All, any or a pattern";
+    }
+    return acl_operation_applies(question) ? NULL : "the resource type has no such operation";
 }

@@ -22,5 +22,14 @@ const char *acl_input_problem(const struct acl *acl);
 /* Likewise, but also for an ACL that is valid and yet unlikely to reach anybody. `groups_on`: GROUPS_CLAIM_KEY is set,
  * or may be. */
 const char *acl_input_warning(const struct acl *acl, bool groups_on);
+/* The user's name if the principal is one that a SCRAM user would have, borrowed from it; otherwise null. If the
+ * cluster has SCRAM users and none of this name, the warning is ACL_UNKNOWN_USER_FORMAT. */
+struct string acl_scram_name(struct string principal);
+#define ACL_UNKNOWN_USER_FORMAT                                                                                        \
+    "there is no SCRAM user %.*s; unless it authenticates in another way, check the name or create the user"
+/* NULL if ACLs and quotas can name a user of this name, and it alone; else a static text that says why not. */
+const char *acl_user_name_warning(struct string name);
+/* NULL if a client could make the request that a test of access asks about, else a static text that says why not. */
+const char *acl_question_problem(const struct acl *question);
 
 #endif

@@ -11,6 +11,7 @@ millrace_library(topic_config
         cluster/group_config.c cluster/internal_topics.c cluster/reported_settings.c cluster/share_config.c
         cluster/topic_config.c cluster/topic_config_values.c cluster/topic_policy.c cluster/feature_support.c
         cluster/agreed_retention.c cluster/queue_retention.c cluster/safe_defaults.c cluster/http_login.c
+        cluster/setting_scope.c
     LINK config metadata pattern wire)
 
 # The texts that the command line and the console show for a change of settings.

@@ -47,6 +47,7 @@ enum config_flags {
     CONFIG_FLAG_LISTENER = 8, /* may be given for one listener, as listener.name.NAME.KEY */
     /* Case does not matter. The value gets the spelling of the key's allowed words; without such words, capitals. */
     CONFIG_FLAG_ANY_CASE = 16,
+    CONFIG_FLAG_CLUSTER = 32, /* dynamic, and only the value for the whole cluster counts */
 };
 
 /* Why a value or a file was refused, for people: names key, value, place and remedy. */

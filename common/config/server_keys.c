@@ -5,6 +5,7 @@
 #define NONE CONFIG_FLAG_NONE
 #define DYNAMIC CONFIG_FLAG_DYNAMIC
 #define OWN CONFIG_FLAG_OWN
+#define CLUSTER CONFIG_FLAG_CLUSTER
 #define REQUIRED CONFIG_FLAG_REQUIRED
 #define PLAIN CONFIG_UNIT_NONE
 #define BYTES CONFIG_UNIT_BYTES
@@ -126,10 +127,10 @@ static const struct config_definition topic_rows[] = {
     CONFIG_INT64("remote.backup.retention.ms", MS, DYNAMIC | OWN, "86400000", 0, INT64_MAX,
                  "Time for which a backup can still be restored after a newer one has replaced it. It is at least "
                  "remote.backup.topic.interval.ms."),
-    CONFIG_INT32("remote.restore.nodes", PLAIN, DYNAMIC | OWN, "1", 1, INT32_MAX,
+    CONFIG_INT32("remote.restore.nodes", PLAIN, DYNAMIC | OWN | CLUSTER, "1", 1, INT32_MAX,
                  "How many nodes a cluster that is restored from the store waits for before it places the replicas. "
                  "The restore sets it. Only the value for the whole cluster counts."),
-    CONFIG_BOOLEAN("remote.old.cluster.gone", DYNAMIC | OWN, "false",
+    CONFIG_BOOLEAN("remote.old.cluster.gone", DYNAMIC | OWN | CLUSTER, "false",
                    "After a restore from the store: the old cluster will never run again, so its objects may be "
                    "deleted. Only the value for the whole cluster counts."),
     CONFIG_INT32("message.max.bytes", BYTES, DYNAMIC, "1048588", 0, INT32_MAX, "Maximum size of a record batch."),

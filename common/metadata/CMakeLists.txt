@@ -4,5 +4,5 @@ millrace_library(metadata
         ordered.c partitions.c quotas.c records.c removals.c replay.c snapshot.c tokens.c topic_name.c topics.c users.c
         log_starts.c restore.c
         dead_letter_owner.c directory_states.c
-        restored_partitions.c topic_pins.c
+        restored_partitions.c topic_pins.c quota_input.c
     LINK acl wire batch base)

@@ -80,3 +80,14 @@ struct topic_partition rack_mark_at(const struct image *image, size_t index, str
     *mark = image_config_at(image, CONFIG_BROKER, RACK_MARK_RESOURCE, index);
     return read_key(mark->name);
 }
+
+size_t order_mark_count(const struct image *image)
+{
+    return image_config_count(image, CONFIG_BROKER, ORDER_MARK_RESOURCE);
+}
+
+struct topic_partition order_mark_at(const struct image *image, size_t index, struct config_image *mark)
+{
+    *mark = image_config_at(image, CONFIG_BROKER, ORDER_MARK_RESOURCE, index);
+    return read_key(mark->name);
+}

@@ -8,7 +8,9 @@
  *
  * A rack mark is stored in the same way, on another resource. It marks a partition that the balancer has healed into
  * fewer racks than it had, and its value is the earlier number. It is removed when the partition has that many again,
- * and by a reassignment request. */
+ * and by a reassignment request.
+ *
+ * So is an order mark, which controller/state/partitions/replica_order.h describes. */
 #ifndef METADATA_MOVE_MARKS_H
 #define METADATA_MOVE_MARKS_H
 
@@ -17,6 +19,7 @@
 
 #define MOVE_MARK_RESOURCE STRING("balancer")
 #define RACK_MARK_RESOURCE STRING("balancer-racks")
+#define ORDER_MARK_RESOURCE STRING("replica-order")
 #define MOVE_MARK_KEY_SIZE (UUID_TEXT_SIZE + 14)
 
 /* The result points into `text`. */
@@ -34,5 +37,9 @@ int32_t rack_mark(const struct image *image, struct uuid topic_id, int32_t index
 size_t rack_mark_count(const struct image *image);
 /* Like move_mark_at. */
 struct topic_partition rack_mark_at(const struct image *image, size_t index, struct config_image *mark);
+
+size_t order_mark_count(const struct image *image);
+/* Like move_mark_at. */
+struct topic_partition order_mark_at(const struct image *image, size_t index, struct config_image *mark);
 
 #endif

@@ -186,4 +186,5 @@ void image_forget_servers(struct image **image)
     image_remove_configs_under(own, CONFIG_BROKER, STRING(RESTORED_PARTITION_PREFIX));
     image_remove_configs(own, CONFIG_BROKER, MOVE_MARK_RESOURCE);
     image_remove_configs(own, CONFIG_BROKER, RACK_MARK_RESOURCE);
+    image_remove_configs(own, CONFIG_BROKER, ORDER_MARK_RESOURCE);
 }

@@ -16,6 +16,16 @@ size_t mirror_leave_out_deleted(struct mirror_view *view)
     return count - view->topic_count;
 }
 
+struct string mirror_left_out_text(size_t count, struct string link, struct arena *arena)
+{
+    if (count == 0) {
+        return STRING_NULL;
+    }
+    return arena_format(arena,
+                        "the source has deleted %zu topic%s, whose mirrors stay read-only; to use them too: "
+                        "millrace mirror failover %.*s", count, count == 1 ? "" : "s", STRING_ARGS(link));
+}
+
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena)
 {

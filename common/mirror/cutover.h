@@ -20,6 +20,8 @@ struct mirror_change_list {
 /* For the promotion of a whole link: removes the mirrors whose source topic is deleted from the view, and returns their
  * number. A promotion compares each mirror with its source topic, so only a failover can take these. */
 size_t mirror_leave_out_deleted(struct mirror_view *view);
+/* What the operator is told of `count` such mirrors, in `arena`; null if there are none. */
+struct string mirror_left_out_text(size_t count, struct string link, struct arena *arena);
 /* One change for each topic that is not promoted. They are in `arena`, and outlive the view. */
 struct mirror_change_list mirror_state_changes(const struct mirror_view *view, enum mirror_operation operation,
                                                struct arena *arena);

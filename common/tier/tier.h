@@ -112,6 +112,10 @@ bool tier_resource_partition(enum config_resource type, struct string resource, 
 
 /* --- tombstones --- */
 
+/* The warning for an undeletion with `backup_incomplete`. It takes the topic's name. */
+#define TIER_INCOMPLETE_BACKUP_FORMAT                                                                                  \
+    "the backup before the deletion of %.*s was not complete, so its newest records may be lost"
+
 /* Ascending by the text of the id. False if there is none. */
 size_t tier_tombstone_count(const struct image *image);
 bool tier_tombstone_at(const struct image *image, size_t index, struct tier_tombstone *tombstone);

@@ -323,7 +323,8 @@ static void start_moves(struct balancer *balancer)
     struct decision decision;
     const struct image *image = machine_newest(balancer->machine);
 
-    if (balancer->term.plan.count == 0 && move_mark_count(image) == 0 && rack_mark_count(image) == 0) {
+    if (balancer->term.plan.count == 0 && move_mark_count(image) == 0 && rack_mark_count(image) == 0 &&
+        order_mark_count(image) == 0) {
         return;
     }
     arena_init(&arena, SIZE_MAX / 2);

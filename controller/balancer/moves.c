@@ -313,6 +313,20 @@ static void remove_old_marks(const struct batch *batch)
     }
 }
 
+static void remove_old_order_marks(const struct batch *batch)
+{
+    const struct decision *decision = batch->decision;
+
+    for (size_t i = 0; i < order_mark_count(decision->image) && decision->records->count < batch->limit; i++) {
+        struct config_image mark;
+        struct partition_image partition;
+
+        if (!balancer_find_moving(decision->image, order_mark_at(decision->image, i, &mark), &partition)) {
+            decision_set_config(decision, CONFIG_BROKER, ORDER_MARK_RESOURCE, mark.name, STRING_NULL);
+        }
+    }
+}
+
 /* Rack marks can stay for long, so a tick checks only some of them. */
 static void remove_rack_marks_of_deleted_topics(const struct batch *batch)
 {
@@ -357,5 +371,6 @@ void balancer_decide_moves(struct balancer *balancer, const struct decision *dec
         }
     }
     remove_old_marks(&batch);
+    remove_old_order_marks(&batch);
     remove_rack_marks_of_deleted_topics(&batch);
 }

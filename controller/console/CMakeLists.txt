@@ -3,12 +3,12 @@ millrace_library(console
     SOURCES admission.c assets.c console.c logins.c routes.c sessions.c
         api/acls.c api/balancer.c api/calls.c api/cluster.c api/group_offsets.c api/groups.c
         api/hot_keys.c api/input.c api/record_audit.c
-        api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c
+        api/messages.c api/overview.c api/produce.c api/quotas.c api/request.c api/scan/scan.c api/settings.c
         api/topics.c api/users.c
         api/queue/dead_letters.c api/queue/queue.c api/queue/resolve.c
         sample/queue_counts.c sample/survey_client_totals.c sample/survey_queues.c sample/survey_trends.c
         api/plots/histories.c sample/history.c sample/shared_letters.c sample/survey_letters.c
-        api/decoding.c api/fetch.c api/schemas.c api/subjects.c
+        api/decoding.c api/fetch.c api/scan/scan_fetcher.c api/schemas.c api/subjects.c
         api/mirror_changes.c api/mirrors.c sample/mirror_rows.c
         api/deleted_topics.c api/reset/last_reset.c api/reset/reset.c sample/event_rows.c
         sample/catalog.c sample/journal.c sample/link.c sample/positions.c sample/pulse.c sample/rows.c

@@ -85,7 +85,7 @@ static const struct route routes[] = {
     SHOW("/quotas", list_quotas, READ, ACL_DESCRIBE_CONFIGS),
     CHANGE("PATCH", "/quotas", change_quotas,
            "user client_id ip producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate "
-           "connection_creation_rate"),
+           "connection_creation_rate expected"),
     SHOW("/clients", list_clients, READ, ACL_DESCRIBE),
     SHOW("/clients/totals", list_client_totals, READ, ACL_DESCRIBE),
 };

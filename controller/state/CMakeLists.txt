@@ -11,5 +11,5 @@ millrace_library(controller_state
         mirror/mirror_links.c mirror/mirror_states.c mirror/mirror_table.c mirror/mirror_topics.c
         tier/backup_default.c tier/final_backup.c tier/removal_table.c tier/restore_space.c tier/tier_guards.c
         tier/tier_pointers.c tier/tier_requests.c tier/tier_tombstones.c nodes/shared_machines.c
-        topics/replica_growth.c default_changes.c event_table.c migration.c
+        topics/replica_growth.c default_changes.c event_table.c migration.c partitions/replica_order.c
     LINK events resolved_letters mirror tier balance metadata sasl topic_config config wire base)

@@ -7,6 +7,7 @@
 #include "common/metadata/dead_letter_owner.h"
 #include "common/config/cluster/group_config.h"
 #include "common/config/cluster/reported_settings.h"
+#include "common/config/cluster/setting_scope.h"
 #include "common/config/cluster/topic_config.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
@@ -118,21 +119,14 @@ static const struct config_definition *find_definition(struct alteration *altera
     struct config_problem problem;
 
     if (alteration->type == CONFIG_BROKER) {
-        if (alteration->name.size > 0 && string_is(key, MIN_INSYNC_REPLICAS) &&
-            eligible_leaders_enabled(alteration->decision->image)) {
+        if (alteration->name.size > 0 && setting_is_cluster_wide(alteration->decision->image, key)) {
             fail(alteration, ERROR_INVALID_CONFIG,
-                 STRING(MIN_INSYNC_REPLICAS " cannot be set per node: set it for a topic or for the whole cluster"));
+                 arena_format(arena, "%.*s cannot be set per node: set it %sfor the whole cluster", STRING_ARGS(key),
+                              string_is(key, MIN_INSYNC_REPLICAS) ? "for a topic or " : ""));
             return NULL;
         }
-        if (controller_config_dynamic(key) == NULL) {
-            return find_node_definition(alteration, key);
-        }
-        if (alteration->name.size > 0) {
-            fail(alteration, ERROR_INVALID_CONFIG,
-                 arena_format(arena, "%.*s cannot be set per node: set it for the whole cluster", STRING_ARGS(key)));
-            return NULL;
-        }
-        return controller_config_dynamic(key);
+        return controller_config_dynamic(key) != NULL ? controller_config_dynamic(key)
+                                                      : find_node_definition(alteration, key);
     }
     if (alteration->type == CONFIG_GROUP) {
         if (group_config_find(key) != NULL) {

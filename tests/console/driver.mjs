@@ -14,9 +14,12 @@ import { hostileTests } from "./hostile.mjs";
 import { letterTests } from "./letters.mjs";
 import { messageTests } from "./messages.mjs";
 import { mirrorTests } from "./mirrors.mjs";
+import { outcomeTests } from "./outcomes.mjs";
+import { pageTests } from "./pages.mjs";
 import { proxyTests } from "./proxies.mjs";
 import { recordTests } from "./records.mjs";
 import { resultTests } from "./results.mjs";
+import { ruleTests } from "./rules.mjs";
 import { schemaTests } from "./schemas.mjs";
 import { homeTests, screenTests } from "./screens.mjs";
 import { staleTests } from "./stale.mjs";
@@ -48,6 +51,9 @@ const SUITES = {
     histories: historyTests,
     letters: letterTests,
     totals: totalTests,
+    pages: pageTests,
+    rules: ruleTests,
+    outcomes: outcomeTests,
 };
 
 const tests = new Map();

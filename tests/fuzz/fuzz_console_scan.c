@@ -1,5 +1,5 @@
 /* A scan of the HTTP API. The input is a cursor, a line end, and the bytes that every fetch returns. */
-#include "controller/console/api/scan.h"
+#include "controller/console/api/scan/scan.h"
 #include "tests/fuzz/fuzz.h"
 
 #define PARTITIONS 3

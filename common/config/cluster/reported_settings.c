@@ -14,7 +14,7 @@ const char *const reported_keys[] = {REPORTED_DURABILITY, REPORTED_MIN_ISR, REPO
                                      REPORTED_TRANSACTIONS_FACTOR, REPORTED_TRANSACTIONS_MIN_ISR,
                                      REPORTED_SHARE_FACTOR, REPORTED_SHARE_MIN_ISR, REPORTED_AUTHORIZER,
                                      REPORTED_SUPER_USERS, REPORTED_ALLOW_IF_NO_ACL, REPORTED_BACKUP, REPORTED_FACTOR,
-                                     REPORTED_RETENTION_KEYS};
+                                     REPORTED_BACKUP_INTERVAL, REPORTED_RETENTION_KEYS};
 
 struct string reported_of_file(const struct config *config, const char *key, struct arena *arena)
 {

@@ -26,11 +26,12 @@
 #define REPORTED_BACKUP "log.remote.backup.enable"
 #define REPORTED_FACTOR "default.replication.factor"
 #define REPORTED_BACKUP_RETENTION "remote.backup.retention.ms"
+#define REPORTED_BACKUP_INTERVAL "remote.backup.topic.interval.ms"
 /* See agreed_retention.h. */
 #define REPORTED_RETENTION_KEYS                                                                                        \
     "log.retention.ms", "log.retention.bytes", "log.cleanup.policy", "log.cleaner.delete.retention.ms",                \
         "log.cleaner.min.compaction.lag.ms", REPORTED_BACKUP_RETENTION
-#define REPORTED_KEY_COUNT 18
+#define REPORTED_KEY_COUNT 19
 extern const char *const reported_keys[REPORTED_KEY_COUNT];
 
 /* Not a setting: the node's sasl_config_plain_users. */

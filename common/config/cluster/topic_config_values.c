@@ -450,7 +450,11 @@ int32_t topic_config_min_isr(const struct topic_config_sources *sources)
 int64_t topic_config_backup_retention_ms(const struct topic_config_sources *sources)
 {
     const int64_t wanted_ms = topic_config_integer(sources, "remote.backup.retention.ms");
-    const int64_t interval_ms = config_int32(sources->config, "remote.backup.topic.interval.ms");
+    const int64_t own_ms = config_int32(sources->config, REPORTED_BACKUP_INTERVAL);
+    const int64_t reported_ms = reported_largest(sources->image, REPORTED_BACKUP_INTERVAL);
+    /* The nodes delete the backups, so the time that a user is told must follow their files. No node keeps less. */
+    const bool own_counts = reported_ms < 0 || (sources->broker_id >= 0 && own_ms > reported_ms);
+    const int64_t interval_ms = own_counts ? own_ms : reported_ms;
 
     return wanted_ms > interval_ms ? wanted_ms : interval_ms;
 }

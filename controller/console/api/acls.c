@@ -2,6 +2,7 @@
 #include "common/acl/acl_input.h"
 #include "common/acl/file/acl_file.h"
 #include "common/config/cluster/cluster_acls.h"
+#include "common/sasl/scram_pair.h"
 #include "common/security/acl_verdict.h"
 #include "common/wire/error.h"
 #include "controller/console/api/handlers.h"
@@ -102,12 +103,15 @@ static struct acl read_acl(struct request *request)
 void list_acls(struct request *request)
 {
     const struct acl_set *set = image_acls(request->loop.image);
+    const struct string principal = query_text(request, "principal", TEXT_MAX, OPTIONAL);
     struct table *table = table_create(request->scratch, &acl_rows);
 
     for (size_t i = 0; i < acl_set_count(set); i++) {
         const struct acl_row row = row_of(&acl_set_at(set, i)->acl);
 
-        table_add(table, &row);
+        if (principal.data == NULL || string_equal(row.principal, principal)) {
+            table_add(table, &row);
+        }
     }
     respond_list(request, table, STRING_NULL);
 }
@@ -157,6 +161,26 @@ static const char *warning_of(const struct request *request, const struct acl *a
     return acl_input_warning(acl, image_groups_claim(request->loop.image).size > 0);
 }
 
+static bool is_unknown_user(const struct image *image, struct string name)
+{
+    return image_credential_count(image) > 0 && image_credential(image, name, SASL_SCRAM_SHA_256) == NULL &&
+           image_credential(image, name, SASL_SCRAM_SHA_512) == NULL;
+}
+
+/* Null if there is none. */
+static struct string creation_warning(struct request *request, const struct acl *acl)
+{
+    const char *warning = warning_of(request, acl);
+    const struct string name = acl_scram_name(acl->principal);
+
+    if (warning != NULL) {
+        return arena_format(request->arena, "%.*s: %s", STRING_ARGS(acl->principal), warning);
+    }
+    return name.data != NULL && is_unknown_user(request->loop.image, name)
+               ? arena_format(request->arena, ACL_UNKNOWN_USER_FORMAT, STRING_ARGS(name))
+               : STRING_NULL;
+}
+
 void create_acl(struct request *request)
 {
     struct acl acl = read_acl(request);
@@ -169,7 +193,7 @@ void create_acl(struct request *request)
         (void)request_invalid(request, "The ACL is not valid: %s", problem);
     }
     send_creations(request, (struct acl_array){.items = &acl, .count = 1});
-    respond_done(request);
+    respond_warned(request, request->failed ? STRING_NULL : creation_warning(request, &acl));
 }
 
 void delete_acl(struct request *request)
@@ -316,6 +340,10 @@ void test_acl(struct request *request)
     const struct string groups = query_groups(request);
     struct acl question = read_question(request);
 
+    question.pattern_type = string_ends_with(question.name, ACL_WILDCARD) ? ACL_PREFIXED : ACL_LITERAL;
+    if (!request->failed && acl_question_problem(&question) != NULL) {
+        (void)request_invalid(request, "This cannot be tested: %s.", acl_question_problem(&question));
+    }
     question.host = host.size > 0 ? acl_parse_host(host, request->arena) : ACL_WILDCARD;
     if (question.host.data == NULL) {
         (void)request_invalid(request, "host must be a numeric address.");

@@ -200,16 +200,8 @@ void reassign_partition(struct request *request)
     }
     const void *response = request_change(
         request, &(struct api_call){API_ALTER_PARTITION_REASSIGNMENTS, 0, true, &body, reassignment_outcome}, false);
-    const struct string warning = response != NULL ? reassignment_outcome(response).message : STRING_NULL;
 
-    if (warning.size == 0) {
-        respond_done(request);
-        return;
-    }
-    json_begin_object(request->json);
-    json_member_bool(request->json, "ok", true);
-    json_member_string(request->json, "warning", warning);
-    json_end_object(request->json);
+    respond_warned(request, response != NULL ? reassignment_outcome(response).message : STRING_NULL);
 }
 
 /* Without the active controller's report only the voters are known, and whether they respond to this controller. */

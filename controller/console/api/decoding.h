@@ -5,7 +5,7 @@
 
 #include "common/runtime/schema/process.h"
 #include "common/schema/codec/columns.h"
-#include "controller/console/api/scan.h"
+#include "controller/console/api/scan/scan.h"
 #include "controller/console/api/schemas.h"
 
 /* Points into itself, so it must not be copied. */

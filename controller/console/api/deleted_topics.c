@@ -17,6 +17,7 @@ struct deleted_topic_row {
     int64_t deleted;
     int64_t expires;
     bool erasing;
+    bool backup_incomplete;
 };
 
 #define DELETED_COLUMN(member, kind, sight)                                                                            \
@@ -31,6 +32,7 @@ static const struct column deleted_topic_columns[] = {
     DELETED_COLUMN(deleted, COUNT, USER),
     DELETED_COLUMN(expires, COUNT, USER),
     DELETED_COLUMN(erasing, BOOL, USER),
+    DELETED_COLUMN(backup_incomplete, BOOL, USER),
     {0},
 };
 
@@ -51,7 +53,8 @@ void list_deleted_topics(struct request *request)
                                                      .remote_bytes = tombstones[i].bytes,
                                                      .deleted = tombstones[i].deleted_ms,
                                                      .expires = tombstones[i].expires_ms,
-                                                     .erasing = tombstones[i].erasing});
+                                                     .erasing = tombstones[i].erasing,
+                                                     .backup_incomplete = tombstones[i].backup_incomplete});
     }
     respond_list(request, table, STRING_NULL);
 }
@@ -120,7 +123,8 @@ static const struct topic_image *settled_topic(const struct image *image, struct
     return topic;
 }
 
-static void write_partitions_without_copy(struct request *request, const struct topic_image *topic)
+/* Returns the warning for the partitions' copies, or NULL. */
+static const char *write_partitions_without_copy(struct request *request, const struct topic_image *topic)
 {
     const char *warning = NULL;
     bool any = false;
@@ -141,28 +145,45 @@ static void write_partitions_without_copy(struct request *request, const struct 
         }
     }
     json_end_array(request->json);
-    warning = any ? "The topic exists again, but the partitions that have no complete backup are empty." : warning;
-    if (warning != NULL) {
-        json_member_text(request->json, "warning", warning);
-    }
+    return any ? "The topic exists again, but the partitions that have no complete backup are empty." : warning;
 }
 
 /*
  * Waits until the partitions' copies are chosen, and writes their faults as members of an open object. If the wait
- * ends first, the warning is `unknown`.
+ * ends first, the warning is `unknown`. It follows `known`, which may be empty.
  */
-static void write_copy_faults(struct request *request, struct uuid id, const char *unknown)
+static void write_copy_faults(struct request *request, struct uuid id, struct string known, const char *unknown)
 {
     const struct topic_image *topic;
+    const char *fault = NULL;
 
     do {
         topic = settled_topic(request->loop.image, id);
     } while (topic == NULL && request_retry(request));
     if (topic == NULL) {
-        json_member_text(request->json, "warning", unknown);
+        fault = unknown;
     } else if (!tier_is_enabled(request->loop.image, topic_image_name(topic))) {
-        write_partitions_without_copy(request, topic);
+        fault = write_partitions_without_copy(request, topic);
     }
+    if (fault != NULL) {
+        known = arena_format(request->arena, "%.*s%s%s", STRING_ARGS(known), known.size > 0 ? " " : "", fault);
+    }
+    if (known.size > 0) {
+        json_member_string(request->json, "warning", known);
+    }
+}
+
+/* Of the tombstone that the path names; empty if there is none. */
+static struct string incomplete_backup_warning(struct request *request)
+{
+    struct tier_tombstone tombstone;
+    struct uuid id;
+
+    if (uuid_parse(request->name, &id) != STATUS_OK || !tier_tombstone_find(request->loop.image, id, &tombstone) ||
+        !tombstone.backup_incomplete) {
+        return STRING("");
+    }
+    return arena_format(request->arena, TIER_INCOMPLETE_BACKUP_FORMAT ".", STRING_ARGS(tombstone.name));
 }
 
 void undelete_topic(struct request *request)
@@ -173,12 +194,13 @@ void undelete_topic(struct request *request)
     change.new_name = name.data != NULL ? name : STRING("");
     change.replication_factor =
         (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL);
+    const struct string incomplete = incomplete_backup_warning(request);
     const void *response = change_tombstone(request, change);
 
     if (response != NULL) {
         json_begin_object(request->json);
         json_member_bool(request->json, "ok", true);
-        write_copy_faults(request, tier_change_result_of(response).topic_id,
+        write_copy_faults(request, tier_change_result_of(response).topic_id, incomplete,
                           "The topic exists again, but whether the store has its records is not known yet. A partition "
                           "without a complete backup returns empty. Repeat the request for the result.");
         json_end_object(request->json);
@@ -217,7 +239,7 @@ void restore_topic(struct request *request)
     json_member_known(request->json, "copied_ms", listed && removal.data == NULL ? result.preview->before_ms - 1 : -1);
     json_member_number(request->json, "lost_offsets", listed ? result.preview->lost : 0);
     if (!validate_only) {
-        write_copy_faults(request, result.topic_id,
+        write_copy_faults(request, result.topic_id, STRING(""),
                           "The new topic exists, but whether the store has its records is not known yet. A partition "
                           "without a complete backup stays empty. Check the topic's offsets when it is online.");
     }

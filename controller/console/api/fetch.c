@@ -3,9 +3,6 @@
 
 #include "common/wire/error.h"
 
-#define FETCH_BYTES (1 << 20)
-#define FETCH_WAIT_MS 500
-
 int16_t request_fetch(struct request *request, const struct topic_image *topic, int32_t index, int64_t offset,
                       bool read_committed, struct kafka_fetch *fetch)
 {

@@ -4,10 +4,9 @@
 #include "common/batch/key_partitions.h"
 #include "common/wire/error.h"
 #include "controller/console/api/decoding.h"
-#include "controller/console/api/fetch.h"
 #include "controller/console/api/handlers.h"
 #include "controller/console/api/record_audit.h"
-#include "controller/console/api/scan.h"
+#include "controller/console/api/scan/scan_fetcher.h"
 #include "controller/console/sample/clock.h"
 
 #define OPENING_WAIT_MS 500
@@ -209,23 +208,7 @@ static bool find_positions(struct reading *reading)
     return true;
 }
 
-/* Only a read_committed fetch names the aborted transactions, so it is used as far as it goes. */
-static void fetch(struct reading *reading, const struct scan_partition *from, int64_t offset)
-{
-    const bool stable = offset < reading->ends[from - reading->partitions].stable;
-    struct kafka_fetch fetched;
-    const int16_t error = request_fetch(reading->request, reading->topic, from->index, offset, stable, &fetched);
-
-    if (error != ERROR_NONE) {
-        scan_fail(&reading->scan, error);
-    } else if (fetched.records.size > 0 || offset >= fetched.row->last_stable_offset) {
-        /* Otherwise the leader is still getting the records from the store. */
-        scan_feed(&reading->scan, fetched.records, fetched.aborted, fetched.aborted_count);
-    }
-    kafka_fetch_deinit(&fetched);
-}
-
-static void run_scan(struct reading *reading)
+static void feed_scan(struct reading *reading, struct scan_fetcher *fetcher)
 {
     struct request *request = reading->request;
 
@@ -239,12 +222,27 @@ static void run_scan(struct reading *reading)
             http_request_is_cancelled(request->http)) {
             return;
         }
+        if (scan_fetcher_feed_held(fetcher, partition, offset)) {
+            continue;
+        }
         if (!request_await_quota(request, API_FETCH, deadline_ms)) {
             (void)request_check(request, first ? ERROR_THROTTLING_QUOTA_EXCEEDED : ERROR_NONE, STRING_NULL);
             return;
         }
-        fetch(reading, partition, offset);
+        scan_fetcher_fetch(fetcher, partition, offset);
     }
+}
+
+static void run_scan(struct reading *reading)
+{
+    struct scan_fetcher fetcher = {.request = reading->request, .topic = reading->topic, .scan = &reading->scan};
+
+    scan_fetcher_init(&fetcher);
+    for (size_t i = 0; i < reading->count; i++) {
+        scan_fetcher_set_stable(&fetcher, &reading->partitions[i], reading->ends[i].stable);
+    }
+    feed_scan(reading, &fetcher);
+    scan_fetcher_deinit(&fetcher);
 }
 
 /* The length of the text that `bytes` is, or SIZE_MAX if they are none. Truncation may have cut the last character. */

@@ -228,6 +228,12 @@ void promote_mirrors(struct request *request)
     if (!select_for_change(request, MIRROR_PROMOTE, &selection)) {
         return;
     }
+    const struct string left_out = mirror_left_out_text(selection.left_out, request->name, request->arena);
+
+    if (selection.left_out > 0 && selection.view.topic_count == 0) {
+        (void)request_fail(request, 409, "NO_MIRROR", "Nothing was promoted: %.*s", STRING_ARGS(left_out));
+        return;
+    }
     const struct mirror_change_list changes = mirror_state_changes(&selection.view, MIRROR_PROMOTE, request->arena);
     const bool seals = selection_needs_seal(&selection);
     struct hold *hold = request_hold(request, HOLD_PROMOTION, PROMOTIONS_MAX, PROMOTIONS_MAX);
@@ -249,7 +255,7 @@ void promote_mirrors(struct request *request)
         }
     }
     request_release(request, hold);
-    respond_done(request);
+    respond_warned(request, left_out);
 }
 
 void fail_over_mirrors(struct request *request)

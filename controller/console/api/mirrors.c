@@ -56,7 +56,7 @@ bool request_mirrors(struct request *request, bool live, struct mirror_selection
                            &selection->view)) {
         (void)request_fail(request, 503, "UNAVAILABLE", "The status of the mirrors is too large.");
     } else if (query.topic.size == 0 && selection->promotes) {
-        (void)mirror_leave_out_deleted(&selection->view);
+        selection->left_out = mirror_leave_out_deleted(&selection->view);
     } else if (query.topic.size > 0 && stored.links_count > 0) {
         mirror_differences_narrow(&selection->view.links[0].differences, &(struct mirror_pattern){.text = query.topic},
                                   1);
@@ -139,6 +139,7 @@ void get_mirror_link(struct request *request)
     json_name(json, "link");
     row_write(links->type, table_row(links, 0), &request->viewer, json);
     json_member_number(json, "mirrors", (int64_t)(view->topic_count - mirror_count_in_state(view, MIRROR_PROMOTED)));
+    json_member_number(json, "deleted_mirrors", (int64_t)mirror_failover_risks(view).deleted_topics);
     write_link_settings(json, view->links[0].stored);
     json_member_known(json, "groups_age_ms", view->links[0].agent.groups_age_ms);
     json_member_known(json, "groups_copied", view->links[0].agent.groups_copied);

@@ -9,6 +9,7 @@ struct mirror_selection {
     struct string topic;     /* null: all of the link's */
     struct mirror_view view; /* in the request's arena */
     bool promotes;           /* without a topic, the view is to lack the mirrors of deleted topics */
+    size_t left_out;         /* how many of those it lacks */
     bool incomplete;         /* a node that is up has not reported */
 };
 

@@ -220,9 +220,17 @@ void respond_list(struct request *request, struct table *table, struct string fi
 
 void respond_done(struct request *request)
 {
+    respond_warned(request, STRING_NULL);
+}
+
+void respond_warned(struct request *request, struct string warning)
+{
     if (!request->failed) {
         json_begin_object(request->json);
         json_member_bool(request->json, "ok", true);
+        if (warning.size > 0) {
+            json_member_string(request->json, "warning", warning);
+        }
         json_end_object(request->json);
     }
 }

@@ -184,6 +184,8 @@ struct catalog *request_catalog(struct request *request);
 void respond_list(struct request *request, struct table *table, struct string filter);
 /* Responds with {"ok": true}, unless the request has failed. */
 void respond_done(struct request *request);
+/* The same with the member "warning", unless that is empty. */
+void respond_warned(struct request *request, struct string warning);
 /* A member that lists what the ACLs allow the caller on a resource. */
 void member_operations(struct request *request, const char *member, enum acl_resource_type type, struct string name);
 

@@ -1,5 +1,6 @@
 /* The settings of topics and nodes. */
 #include "common/config/cluster/change_preview.h"
+#include "common/config/cluster/setting_scope.h"
 #include "common/mirror/mirror.h"
 #include "common/tier/status.h"
 #include "common/wire/error.h"
@@ -91,6 +92,7 @@ static void list_settings(struct request *request, struct server_id server, enum
         struct setting_row row = describe_setting(&response->results->configs[i], type == CONFIG_TOPIC);
 
         row.mirrored = of_mirror && mirror_config_is_copied(row.name);
+        row.cluster_wide = type == CONFIG_BROKER && setting_is_cluster_wide(request->loop.image, row.name);
         table_add(table, &row);
     }
     table->incomplete = server.controller; /* its defaults may differ from those in the nodes' files */

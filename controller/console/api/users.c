@@ -1,4 +1,5 @@
 /* SCRAM users. */
+#include "common/acl/acl_input.h"
 #include "common/runtime/runtime.h"
 #include "common/sasl/scram_pair.h"
 #include "common/wire/error.h"
@@ -62,7 +63,9 @@ void set_user(struct request *request)
     change_user(request, &(struct alter_user_scram_credentials_request){.upsertions = upsertions,
                                                                         .upsertions_count = CREDENTIALS_MAX});
     scram_cleanse(salted, sizeof(salted));
-    respond_done(request);
+    const char *warning = acl_user_name_warning(name);
+
+    respond_warned(request, warning != NULL ? string_of(warning) : STRING_NULL);
 }
 
 void delete_user(struct request *request)

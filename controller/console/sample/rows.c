@@ -271,6 +271,7 @@ static const struct column setting_columns[] = {
     COLUMN(setting, read_only, BOOL, USER),
     COLUMN(setting, sensitive, BOOL, USER),
     COLUMN(setting, mirrored, BOOL, USER),
+    COLUMN(setting, cluster_wide, BOOL, USER),
     COLUMN(setting, documentation, TEXT, USER),
     {0},
 };
@@ -405,6 +406,7 @@ static const struct column quota_columns[] = {
     COLUMN(quota, user, NAME, USER),
     COLUMN(quota, client_id, NAME, USER),
     COLUMN(quota, ip, NAME, USER),
+    COLUMN(quota, applies_to, NAME, USER),
     COLUMN(quota, producer_byte_rate, REAL, USER),
     COLUMN(quota, consumer_byte_rate, REAL, USER),
     COLUMN(quota, request_percentage, REAL, USER),

@@ -130,6 +130,7 @@ struct setting_row {
     bool read_only;
     bool sensitive;
     bool mirrored;
+    bool cluster_wide;
 };
 extern const struct row_type setting_rows;
 
@@ -251,6 +252,7 @@ struct quota_row {
     struct string user;
     struct string client_id;
     struct string ip;
+    struct string applies_to;
     double producer_byte_rate;
     double consumer_byte_rate;
     double request_percentage;

@@ -247,6 +247,15 @@ struct search {
     const uint8_t *next;
 };
 
+/* A text that ends in * is also a prefix, as in the command and in ACLs. */
+static bool name_matches(const uint8_t *name, size_t size, const struct buffer *part)
+{
+    const size_t prefix = part->size - 1;
+
+    return memmem(name, size, part->data, part->size) != NULL ||
+           (prefix > 0 && part->data[prefix] == '*' && size >= prefix && memcmp(name, part->data, prefix) == 0);
+}
+
 static bool next_row_matches(const struct row_type *type, const struct viewer *viewer, struct search *search)
 {
     bool found = search->part.size == 0;
@@ -257,8 +266,7 @@ static bool next_row_matches(const struct row_type *type, const struct viewer *v
 
             memcpy(&size, search->next, sizeof(size));
             search->next += sizeof(size);
-            found = found || (column->sight <= viewer->sight &&
-                              memmem(search->next, size, search->part.data, search->part.size) != NULL);
+            found = found || (column->sight <= viewer->sight && name_matches(search->next, size, &search->part));
             search->next += size;
         }
     }

@@ -7,6 +7,7 @@
 #include "common/metadata/move_marks.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/partitions/election.h"
+#include "controller/state/partitions/replica_order.h"
 #include "controller/state/repeats.h"
 #include "controller/state/topics/placement.h"
 #include "controller/state/topics/replica_growth.h"
@@ -147,6 +148,20 @@ static bool reserve_space(const struct moving *moving, const struct partition_im
     return true;
 }
 
+/* This replaces a warning about the unknown free space of such a node. */
+static void warn_of_fenced_node(const struct decision *decision, const struct partition_next *next,
+                                struct alter_partition_reassignments_response_responses_partitions *row)
+{
+    for (int16_t i = 0; i < next->adding_count; i++) {
+        if (image_broker(decision->image, next->adding[i])->fenced) {
+            row->error_message = arena_format(decision->arena,
+                                              "Node %d is fenced, so the reassignment waits until it runs again, and "
+                                              "its free space may be unknown.", next->adding[i]);
+            return;
+        }
+    }
+}
+
 /* Sets the replica list to the target replicas, followed by those to be removed. A target replica that an earlier
  * reassignment was adding still counts as being added. False: the list would exceed METADATA_REPLICAS_MAX. */
 static bool set_target(struct moving *moving,
@@ -250,6 +265,7 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
                          struct alter_partition_reassignments_response_responses_partitions *row)
 {
     const struct decision *decision = moving->decision;
+    const struct topic_partition key = {topic_image_id(topic), wanted->partition_index};
     struct partition_rules rules = *topic_rules;
     struct partition_image partition;
     struct partition_next next;
@@ -278,6 +294,7 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
                         "for the old replicas, or lower that setting."));
             return;
         }
+        replica_order_restore(decision->image, key, &next);
     } else {
         if (!check_target(moving, topic_image_name(topic), &next, wanted, row)) {
             return;
@@ -292,14 +309,16 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
         if (!reserve_space(moving, &partition, &next, row)) {
             return;
         }
+        warn_of_fenced_node(decision, &next, row);
     }
     moving->changes_factor |=
         next.replica_count - next.removing_count != partition.replica_count - partition.removing_count;
     rules.active = election_active(decision->image, NULL, &next);
     partition_change(&partition, &rules, &next);
-    partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next);
-    set_mark(decision, topic_image_id(topic), wanted->partition_index, STRING_NULL);
-    set_rack_mark(decision, topic_image_id(topic), wanted->partition_index, 0);
+    partition_change_add(decision, key.topic_id, key.index, &partition, &next);
+    set_mark(decision, key.topic_id, key.index, STRING_NULL);
+    set_rack_mark(decision, key.topic_id, key.index, 0);
+    replica_order_record(decision, key, &partition, &next);
 }
 
 static bool move_one(struct moving *moving, struct partition_move *move)

@@ -9,7 +9,7 @@
 #include "common/base/prng.h"
 #include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
-#include "controller/console/api/scan.h"
+#include "controller/console/api/scan/scan.h"
 
 #define PARTITIONS 4
 #define OFFSETS 120

@@ -60,6 +60,15 @@ async function exchange(address: string, init: RequestInit): Promise<unknown> {
 /** Throws ApiError, also when `signal` aborts the request. */
 export const load = <T>(address: Source<T>, signal?: AbortSignal) => exchange(address, { signal }) as Promise<T>;
 
+/** Whether the request changes the cluster, unlike a login, a search and a preview. */
+function isChange(path: string, input: { body?: object; query?: object }): boolean {
+    const { validate_only, apply } = { ...input.query, ...input.body } as Record<string, unknown>;
+    return path !== "/session" && path !== "/topics/{topic}/search" && !validate_only && apply !== false;
+}
+
+/** No response has arrived, or only a proxy's. The controller says itself if a server has not responded to it. */
+const isLost = ({ status, code }: ApiError) => status === 0 || (status >= 500 && !code);
+
 /** Requests a change. Throws ApiError. */
 export async function send<M extends Exclude<Method, "get">, P extends Path<M>>(
     method: M,
@@ -69,6 +78,14 @@ export async function send<M extends Exclude<Method, "get">, P extends Path<M>>(
 ): Promise<Result<M, P>> {
     const { body } = input as { body?: unknown };
     const content = body ? { body: stringifyExact(body), headers: { "Content-Type": "application/json" } } : {};
-    const result = await exchange(url(path, input as object), { method: method.toUpperCase(), signal, ...content });
-    return result as Result<M, P>;
+    const init = { method: method.toUpperCase(), signal, ...content };
+    try {
+        return (await exchange(url(path, input as object), init)) as Result<M, P>;
+    } catch (thrown) {
+        const error = thrown as ApiError;
+        if (!isLost(error) || !isChange(path, input as object)) throw error;
+        const produces = method === "post" && path === "/topics/{topic}/messages";
+        const doubt = produces ? "The message may have been sent" : "The change may have been made";
+        throw new ApiError(error.status, error.code, `${error.message} ${doubt}: check before you repeat it.`);
+    }
 }

@@ -133,6 +133,7 @@ function Reset({ onClose, ...props }: ChangeProps & Closable) {
 
 function Changes({ setting, own, refusal, ...props }: SettingsProps & { setting: Setting }) {
     if (setting.mirrored) return <span class="muted">Follows the source</span>;
+    if (setting.cluster_wide && setting.source !== own) return <span class="muted">Only for the whole cluster</span>;
     if (setting.read_only) return <span class="muted">Needs a restart</span>;
     return (
         <>
@@ -141,9 +142,11 @@ function Changes({ setting, own, refusal, ...props }: SettingsProps & { setting:
                     {(close) => <Reset {...props} setting={setting} onClose={close} />}
                 </Action>
             )}
-            <Action label="Edit" of={setting.name} refusal={refusal}>
-                {(close) => <Edit {...props} setting={setting} onClose={close} />}
-            </Action>
+            {!setting.cluster_wide && (
+                <Action label="Edit" of={setting.name} refusal={refusal}>
+                    {(close) => <Edit {...props} setting={setting} onClose={close} />}
+                </Action>
+            )}
         </>
     );
 }

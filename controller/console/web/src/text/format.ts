@@ -75,7 +75,9 @@ export function recentTime(time: number): string {
         : dateTime(time);
 }
 
-export const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+/** A first word such as `retention.ms` or `producer_byte_rate` is a name, whose case matters. */
+export const capitalize = (text: string) =>
+    /^[\w-]+[._]\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /** `PreparingRebalance` as `Preparing rebalance`. */
 export const words = (name: string) => name.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);

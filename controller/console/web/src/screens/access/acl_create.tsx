@@ -4,6 +4,7 @@ import { send } from "../../api/client";
 import { plural } from "../../text/format";
 import { type Closable, FormDialog } from "../../ui/dialog";
 import { Field, type FormValue, Select } from "../../ui/form";
+import { outcome } from "../outcome";
 import { type Acl, describeAcl, principalOf, ResourceFields, readResource } from "./acl_fields";
 
 const KINDS = {
@@ -37,9 +38,10 @@ export function CreateAcl({ onClose }: Closable) {
     const [kind, setKind] = useState<Kind>("producer");
     const create = async (value: FormValue) => {
         const acls = readAcls(kind, value);
+        let warning: string | undefined;
         // Creating an ACL that exists succeeds, so the form can be submitted again after a failure halfway.
-        for (const body of acls) await send("post", "/acls", { body });
-        return `Added ${plural(acls.length, "ACL")}: ${acls.map(describeAcl).join("; ")}.`;
+        for (const body of acls) warning = (await send("post", "/acls", { body })).warning ?? warning;
+        return outcome(onClose, `Added ${plural(acls.length, "ACL")}: ${acls.map(describeAcl).join("; ")}.`, warning);
     };
     return (
         <FormDialog kind="wide" title="Add an ACL" verb="Add ACL" action={create} onClose={onClose}>

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { send, source } from "../../api/client";
 import { clusterRefusal, useSession } from "../../api/session";
-import { href } from "../../shell/address";
+import { href, useAddress } from "../../shell/address";
 import { capitalize } from "../../text/format";
 import { Action } from "../../ui/action";
 import { Confirm } from "../../ui/dialog";
@@ -85,15 +85,24 @@ const COLUMNS: Columns<"/acls"> = [
     { title: "Actions", kind: "actions", cell: (acl) => <Delete acl={acl} /> },
 ];
 
-export const Acls = () => (
-    <AclPage tab="list">
-        <List
-            noun="ACL"
-            source={(query) => source("/acls", { query })}
-            columns={COLUMNS}
-            rowKey={(acl) => JSON.stringify(acl)}
-            sort="principal"
-            empty="An ACL allows or denies a user one operation on a resource."
-        />
-    </AclPage>
-);
+export function Acls() {
+    const principal = useAddress().params.principal || undefined;
+    return (
+        <AclPage tab="list">
+            {principal && (
+                <Notice tone="info">
+                    These ACLs name <Text value={principal} />. Those for everybody (User:*) and for its groups apply
+                    too. <a href={href(["acls"])}>Show all ACLs</a>
+                </Notice>
+            )}
+            <List
+                noun="ACL"
+                source={(query) => source("/acls", { query: { ...query, principal } })}
+                columns={COLUMNS}
+                rowKey={(acl) => JSON.stringify(acl)}
+                sort="principal"
+                empty="An ACL allows or denies a user one operation on a resource."
+            />
+        </AclPage>
+    );
+}

@@ -11,10 +11,11 @@ import { type Columns, List } from "../../ui/list";
 import { Page } from "../../ui/page";
 import { numeric } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
+import { outcome } from "../outcome";
 
 type Quota = Schema<"Quota">;
 type Entity = Pick<Quota, "user" | "client_id" | "ip">;
-type Limit = Exclude<keyof Quota, keyof Entity>;
+type Limit = Exclude<keyof Quota, keyof Entity | "applies_to">;
 
 const DEFAULT = "<default>";
 const SCOPES = { client: "A user, a client id or both", ip: "An IP address" };
@@ -38,11 +39,17 @@ function describe({ user, client_id, ip }: Entity): string {
 }
 
 function readLimit(limit: Limit, text: string): number {
-    const number = limit.endsWith("byte_rate") ? parseBytes(text) : Number(text);
+    const unit = limit === "request_percentage" ? /% *$/ : /\/s *$/;
+    const number = limit.endsWith("byte_rate") ? parseBytes(text) : Number(text.replace(unit, ""));
     if (!(number > 0 && Number.isFinite(number)))
         throw new Error(`${LIMITS[limit][0]}: "${text}" is not a positive amount.`);
     return number;
 }
+
+const fieldText = (quota: Quota | undefined, limit: Limit) => quota?.[limit]?.toString() ?? "";
+
+/** The limits as the user saw them. The server refuses the change if one of them differs now. */
+const seen = (quota: Quota, limits: Limit[]) => Object.fromEntries(limits.map((limit) => [limit, quota[limit]]));
 
 function SetQuota({ quota, onClose }: { quota?: Quota } & Closable) {
     const [scope, setScope] = useState<keyof typeof SCOPES>(quota && quota.ip !== null ? "ip" : "client");
@@ -51,12 +58,12 @@ function SetQuota({ quota, onClose }: { quota?: Quota } & Closable) {
         const name = (field: string) => (value(field) === "*" ? DEFAULT : value(field) || null);
         const entity = entityOf(quota ?? { user: name("user"), client_id: name("client_id"), ip: name("ip") });
         if (!describe(entity)) throw new Error("Name a user or a client id.");
-        // An empty field removes a limit that the form showed. For a new quota it leaves an existing limit alone.
-        const absent = quota ? null : undefined;
-        const values = limits.map((limit) => [limit, value(limit) ? readLimit(limit, value(limit)) : absent]);
-        if (!quota && values.every(([, number]) => !number)) throw new Error("Enter at least one limit.");
-        await send("patch", "/quotas", { body: { ...entity, ...Object.fromEntries(values) } });
-        return `Saved the quotas of ${describe(entity)}.`;
+        const edited = limits.filter((limit) => value(limit) !== fieldText(quota, limit));
+        if (!edited.length) throw new Error(quota ? "Change at least one limit." : "Enter at least one limit.");
+        const values = edited.map((limit) => [limit, value(limit) ? readLimit(limit, value(limit)) : null]);
+        const body = { ...entity, ...Object.fromEntries(values), expected: quota && seen(quota, edited) };
+        const { warning } = await send("patch", "/quotas", { body });
+        return outcome(onClose, warning ? "Saved the quotas." : `Saved the quotas of ${describe(entity)}.`, warning);
     };
     const title = quota ? <Text value={`Change the quotas of ${describe(quota)}`} /> : "Set a quota";
     const hint = "* sets the default for each.";
@@ -74,7 +81,7 @@ function SetQuota({ quota, onClose }: { quota?: Quota } & Closable) {
                         hint={LIMITS[limit][1]}
                         name={limit}
                         placeholder="No limit"
-                        defaultValue={quota?.[limit]?.toString()}
+                        defaultValue={fieldText(quota, limit)}
                     />
                 ))}
             </div>
@@ -85,8 +92,9 @@ function SetQuota({ quota, onClose }: { quota?: Quota } & Closable) {
 function Changes({ quota }: { quota: Quota }) {
     const refusal = clusterRefusal(useSession(), "AlterConfigs");
     const remove = async () => {
-        const values = limitsOf(quota.ip !== null).map((limit) => [limit, null]);
-        await send("patch", "/quotas", { body: { ...entityOf(quota), ...Object.fromEntries(values) } });
+        const limits = limitsOf(quota.ip !== null);
+        const values = Object.fromEntries(limits.map((limit) => [limit, null]));
+        await send("patch", "/quotas", { body: { ...entityOf(quota), ...values, expected: seen(quota, limits) } });
         return `Removed the quotas of ${describe(quota)}.`;
     };
     return (

@@ -9,14 +9,15 @@ import { Field, type FormValue } from "../../ui/form";
 import { type Columns, List } from "../../ui/list";
 import { Page } from "../../ui/page";
 import { Name, Text } from "../../ui/text";
+import { outcome } from "../outcome";
 
 /** Creates a user, or changes the password of the one that is named. */
 function SetUser({ name, onClose }: { name?: string } & Closable) {
     const save = async (value: FormValue) => {
         if (value("password") !== value("again")) throw new Error("The two passwords differ.");
         const body: BodyOf<"put", "/users"> = { name: name ?? value("name"), password: value("password") };
-        await send("put", "/users", { body });
-        return `Saved user ${body.name}.`;
+        const { warning } = await send("put", "/users", { body });
+        return outcome(onClose, `Saved user ${body.name}.`, warning);
     };
     const title = name === undefined ? "Create a user" : <Text value={`Change the password of ${name}`} />;
     return (
@@ -57,7 +58,7 @@ function Changes({ name }: { name: string }) {
 const COLUMNS: Columns<"/users"> = [
     { title: "User", sort: "name", cell: ({ name }) => <Name value={name} /> },
     { title: "Mechanisms", cell: ({ mechanisms }) => mechanisms.join(", ") },
-    { title: "Rights", cell: ({ name }) => <a href={href(["acls"], { search: `User:${name}` })}>ACLs</a> },
+    { title: "Rights", cell: ({ name }) => <a href={href(["acls"], { principal: `User:${name}` })}>ACLs</a> },
     { title: "Actions", kind: "actions", cell: ({ name }) => <Changes name={name} /> },
 ];
 

@@ -14,6 +14,7 @@ import { Notice } from "../../ui/states";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
 import { Progress } from "../home/work";
+import { outcome } from "../outcome";
 
 type Reassignment = Schema<"Reassignment">;
 
@@ -26,8 +27,9 @@ export function Reassign({ partition: row, onClose }: { partition: Schema<"Parti
     const lowers = wanted > 0 && wanted < row.replicas.length;
     const start = async (value: FormValue) => {
         const replicas = nodeIds(value("replicas"));
-        await send("post", "/reassignments", { body: { topic: row.topic, partition: row.partition, replicas } });
-        return `Started to move ${nameOf(row)} to the nodes ${replicas.join(", ")}.`;
+        const body = { topic: row.topic, partition: row.partition, replicas };
+        const { warning } = await send("post", "/reassignments", { body });
+        return outcome(onClose, `Started to move ${nameOf(row)} to the nodes ${replicas.join(", ")}.`, warning);
     };
     return (
         <FormDialog

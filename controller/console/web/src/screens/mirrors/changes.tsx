@@ -9,6 +9,7 @@ import { type Closable, FormDialog } from "../../ui/dialog";
 import { Check, Field } from "../../ui/form";
 import { known } from "../../ui/page";
 import { ErrorText, Loading, Notice } from "../../ui/states";
+import { outcome } from "../outcome";
 import { Differences } from "./differences";
 
 interface Scope {
@@ -59,17 +60,24 @@ function Resume({ onClose, ...scope }: Scope & Closable) {
 const sealing = ({ topic }: Scope) => (topic ? "" : "The link then creates no further mirrors.");
 
 function Promote({ onClose, ...scope }: Scope & Closable) {
+    const { mirrors, deleted_mirrors: deleted } = scope.detail;
     const promote = async () => {
-        await send("post", "/mirrors/{link}/promote", input(scope, {}));
-        return `Promoted ${subject(scope)}.`;
+        const { warning } = await send("post", "/mirrors/{link}/promote", input(scope, {}));
+        return outcome(onClose, `Promoted ${subject(scope)}${warning ? " in part" : ""}.`, warning);
     };
     return (
         <FormDialog title={`Promote ${subject(scope)}?`} verb="Promote" danger action={promote} onClose={onClose}>
             <p>
-                This makes {plural(scope.detail.mirrors, "mirror")} writable once the last records and group offsets are
+                This makes {plural(mirrors - deleted, "mirror")} writable once the last records and group offsets are
                 mirrored. It takes up to half a minute; a topic that is not ready by then stays a mirror.{" "}
                 {sealing(scope)}
             </p>
+            {deleted > 0 && (
+                <Notice tone="warn">
+                    The source has deleted {plural(deleted, "topic")}, whose mirrors stay read-only. Only a failover
+                    makes them writable.
+                </Notice>
+            )}
             <Notice tone="warn">Stop the producers at the source first. Later records are not mirrored.</Notice>
             <Differences of={scope.detail.differences} />
         </FormDialog>

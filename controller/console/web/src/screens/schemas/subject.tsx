@@ -93,7 +93,9 @@ function Difference({ from, to }: { from: Version; to: Version }) {
 }
 
 function Changes({ name, from, to }: { name: string; from: number; to: Version }) {
-    return <Loaded resource={useVersion(name, from)}>{(old) => <Difference from={old} to={to} />}</Loaded>;
+    const oldestFirst = (other: Version) =>
+        other.version < to.version ? { from: other, to } : { from: to, to: other };
+    return <Loaded resource={useVersion(name, from)}>{(other) => <Difference {...oldestFirst(other)} />}</Loaded>;
 }
 
 function Versions({ name, subject }: { name: string; subject: Schema<"SubjectDetail"> }) {
@@ -102,7 +104,13 @@ function Versions({ name, subject }: { name: string; subject: Schema<"SubjectDet
     const live = versions.filter((each) => !each.deleted);
     const shown = parseNumber(params.version) ?? (live.at(-1) ?? versions.at(-1))?.version ?? 1;
     const before = versions.filter((each) => each.version < shown).at(-1)?.version;
-    const from = parseNumber(params.from) ?? before ?? shown;
+    const chosen = parseNumber(params.from);
+    // No version is compared with itself. The first has none before it, so it is compared with the next.
+    const from =
+        (chosen === shown ? undefined : chosen) ??
+        before ??
+        versions.find((each) => each.version > shown)?.version ??
+        shown;
     const tab = params.tab === "changes" && versions.length > 1 ? "changes" : "text";
     const resource = useVersion(name, shown);
     const options = Object.fromEntries(

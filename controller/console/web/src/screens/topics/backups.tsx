@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { send } from "../../api/client";
 import type { Schema } from "../../api/types";
 import { navigate, topicHref } from "../../shell/address";
-import { bytes, count, dateTime, plural, recentTime } from "../../text/format";
+import { bytes, count, dateTime, plural, recentTime, ZONE_NAME } from "../../text/format";
 import { Action } from "../../ui/action";
 import { type Closable, FormDialog } from "../../ui/dialog";
 import { Field, type FormValue } from "../../ui/form";
@@ -26,8 +26,20 @@ export function LastBackup({ backup: { backed_up_ms } }: { backup: Backup }) {
     return <Figure label="Last backup">{backed_up_ms === null ? "none yet" : recentTime(backed_up_ms)}</Figure>;
 }
 
-/** `what` names the messages that the new topic gets. */
-function Restore({ topic, source, what, onClose }: { topic: string; source: Source; what: string } & Closable) {
+const NameField = ({ topic, name }: { topic: string; name?: string }) => (
+    <Field label="Name" name="name" defaultValue={name} placeholder={`${topic}-old`} maxLength={249} />
+);
+
+interface RestoreProps extends Closable {
+    topic: string;
+    source: Source;
+    /** Names the messages that the new topic gets. */
+    what: string;
+    /** Of the new topic, if the user has entered one already. */
+    name?: string;
+}
+
+function Restore({ topic, source, what, name, onClose }: RestoreProps) {
     const [warning, setWarning] = useState<string>();
     const restore = async (value: FormValue) => {
         const body = { name: value("name") || `${topic}-old`, ...source };
@@ -39,11 +51,48 @@ function Restore({ topic, source, what, onClose }: { topic: string; source: Sour
     return (
         <FormDialog title={`Restore ${topic}`} verb="Restore" disabled={!!warning} action={restore} onClose={onClose}>
             <p>A new topic gets {what}. Its retention is unlimited, and the original does not change.</p>
-            <Field label="Name" name="name" placeholder={`${topic}-old`} maxLength={249} />
+            <NameField topic={topic} name={name} />
             <p>
                 The same as a command: <code>{restoreCommand(topic, source)}</code>
             </p>
             {warning && <Notice tone="warn">{warning}</Notice>}
+        </FormDialog>
+    );
+}
+
+/** The list has only the newest backups, so a time reaches the others. The backup that it selects is shown first. */
+function RestoreAtTime({ topic, onClose }: { topic: string } & Closable) {
+    const [found, setFound] = useState<{ before_ms: number; name: string; what: string }>();
+    const find = async (value: FormValue) => {
+        const before_ms = Date.parse(value("time"));
+        const name = value("name") || `${topic}-old`;
+        const body = { name, before_ms, validate_only: true };
+        const {
+            records,
+            bytes: size,
+            copied_ms,
+        } = await send("post", "/topics/{topic}/restore", { path: { topic }, body });
+        const listed = records !== null && copied_ms !== null;
+        const what = listed
+            ? copyText({ records, bytes: size, before_ms: copied_ms })
+            : `the last backup before ${dateTime(before_ms)}, whose size is unknown`;
+        return void setFound({ before_ms, name, what });
+    };
+    if (found) {
+        const { before_ms, name, what } = found;
+        return <Restore {...{ topic, name, what, onClose }} source={{ before_ms }} />;
+    }
+    return (
+        <FormDialog title={`Restore ${topic}`} verb="Find backup" action={find} onClose={onClose}>
+            <Field
+                label={`Before (${ZONE_NAME})`}
+                name="time"
+                type="datetime-local"
+                step={1}
+                required
+                hint="The last backup before this time is restored as a new topic."
+            />
+            <NameField topic={topic} />
         </FormDialog>
     );
 }
@@ -53,7 +102,7 @@ const LAST_TIME = 8.64e15;
 
 const until = (ms: number) => (ms > LAST_TIME ? "No limit" : dateTime(ms));
 
-function copyText({ records, bytes: size, before_ms }: Copy): string {
+function copyText({ records, bytes: size, before_ms }: Pick<Copy, "records" | "bytes" | "before_ms">): string {
     const content = `${plural(records, "offset")}${size === null ? "" : ` (${bytes(size)})`}`;
     return `the ${content} of the backup of ${dateTime(before_ms)}`;
 }
@@ -125,6 +174,11 @@ export function Backups({ topic, backup }: { topic: string; backup: Backup }) {
         <>
             {backup.removals.length > 0 && <Removals topic={topic} removals={backup.removals} />}
             <div class="card">
+                <div class="toolbar">
+                    <Action label="Restore from a time">
+                        {(close) => <RestoreAtTime topic={topic} onClose={close} />}
+                    </Action>
+                </div>
                 <Table label="Backups" columns={columns} rows={backup.copies} rowKey={(copy) => copy.before_ms} />
             </div>
             {backup.has_more && <p>Older backups reach back to {known(backup.oldest_ms, dateTime)}.</p>}

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { send, source } from "../../api/client";
 import type { Schema } from "../../api/types";
 import { href, navigate, topicHref } from "../../shell/address";
-import { bytes, count, dateTime, plural } from "../../text/format";
+import { bytes, capitalize, count, dateTime, plural } from "../../text/format";
 import { Action } from "../../ui/action";
 import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
 import { Field, type FormValue } from "../../ui/form";
@@ -13,12 +13,14 @@ import { Notice } from "../../ui/states";
 import { Status } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
+import { outcome } from "../outcome";
 
 interface Props {
     topic: Schema<"DeletedTopic">;
 }
 
-const messagesOf = ({ messages }: Props["topic"]) => (messages === null ? "messages" : plural(messages, "message"));
+/** The store counts offsets, which include those of transaction markers and compacted records. */
+const messagesOf = ({ messages }: Props["topic"]) => (messages === null ? "messages" : plural(messages, "offset"));
 
 function Undelete({ topic, onClose }: Props & Closable) {
     const [result, setResult] = useState<Schema<"TopicUndeleted">>();
@@ -26,9 +28,11 @@ function Undelete({ topic, onClose }: Props & Closable) {
     const undelete = async (value: FormValue) => {
         const name = value("name") || topic.name;
         const done = await send("post", "/deleted-topics/{id}/undelete", { path: { id: topic.id }, body: { name } });
-        if (done.warning) return void setResult(done);
+        // Until the partitions' backups are known, the request is to be repeated.
+        const settled = done.partitions_without_copy?.length === 0;
+        if (done.warning && !settled) return void setResult(done);
         navigate(topicHref(name));
-        return `Undeleted topic ${name}.`;
+        return outcome(onClose, `Undeleted topic ${name}.`, done.warning);
     };
     return (
         <FormDialog
@@ -39,13 +43,16 @@ function Undelete({ topic, onClose }: Props & Closable) {
             onClose={onClose}
         >
             <p>
-                The topic returns with its settings and the {messagesOf(topic)} that had been uploaded, at their
-                offsets. Later messages are lost.
+                The topic returns with its settings and the {messagesOf(topic)} that had been uploaded. Later messages
+                are lost.
             </p>
+            {topic.backup_incomplete && !result && (
+                <Notice tone="warn">Its last backup was not complete, so its newest messages may be lost.</Notice>
+            )}
             <Field label="Name" name="name" placeholder={topic.name} maxLength={249} hint="Optional: another name." />
             {result && (
                 <Notice tone="warn">
-                    {result.warning} {empty && `Empty partitions: ${empty.join(", ")}.`}
+                    {capitalize(result.warning ?? "")} {empty && `Empty partitions: ${empty.join(", ")}.`}
                 </Notice>
             )}
         </FormDialog>
@@ -78,7 +85,7 @@ const Actions = ({ topic }: Props) => (
 const COLUMNS: Columns<"/deleted-topics"> = [
     { title: "Topic", sort: "name", cell: ({ name }) => <Name value={name} /> },
     numeric("Partitions", "partitions", count),
-    numeric("Messages", "messages", count),
+    numeric("Offsets", "messages", count),
     numeric("In the store", "remote_bytes", bytes),
     { title: "Deleted", sort: "deleted", cell: ({ deleted }) => dateTime(deleted) },
     {

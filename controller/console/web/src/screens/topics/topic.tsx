@@ -11,11 +11,11 @@ import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
 import { Check, Field, type FormValue } from "../../ui/form";
 import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
 import { Loaded, Notice, Refused } from "../../ui/states";
-import { toast } from "../../ui/toast";
 import { GroupList } from "../groups/groups";
 import { TrafficHistory } from "../histories";
 import { Browser } from "../messages/browser";
 import { Produce } from "../messages/produce";
+import { outcome } from "../outcome";
 import { topicSchemasHref } from "../schemas/schemas";
 import { Settings } from "../settings";
 import { Backups, LastBackup, restoreCommand } from "./backups";
@@ -72,12 +72,7 @@ function undoText({ undelete_ms, upload_problem }: Detail): string {
     return `It can be undeleted for ${durationMs(undelete_ms ?? 0)}.${gap}`;
 }
 
-/** The toast after a deletion: a warning if the store may lack what was deleted. */
-function report(done: string, gap: string | null | undefined): string | undefined {
-    if (!gap) return done;
-    toast(`${done} The store may lack some of its messages: ${gap}.`, "warn");
-    return undefined;
-}
+const gapWarning = (gap: string | null | undefined) => gap && `The store may lack some of its messages: ${gap}`;
 
 function DeleteTopic({ detail, onClose }: { detail: Detail } & Closable) {
     const { topic, deletion_warning, mirror_link, undelete_ms } = detail;
@@ -88,7 +83,7 @@ function DeleteTopic({ detail, onClose }: { detail: Detail } & Closable) {
         const undo = known(deleted.undelete_ms, (ms) => ` It can be undeleted for ${durationMs(ms)}.`);
         navigate(href(["topics"]), true);
         const gap = deleted.backed_up === false ? (deleted.backup_gap ?? "no backup was made") : undefined;
-        return report(`Deleted topic ${topic.name}.${undo ?? ""}`, gap);
+        return outcome(onClose, `Deleted topic ${topic.name}.${undo ?? ""}`, gapWarning(gap));
     };
     const erase = !!undelete_ms && (
         <Check label="Erase it from the store at once" checked={purge} onChange={setPurge} />
@@ -111,7 +106,7 @@ function EmptyTopic({ detail: { topic, deletion_warning, backup }, onClose }: { 
             (removal) => ` To get the messages back: ${restoreCommand(topic.name, { removal })}`,
         );
         navigate(topicHref(topic.name), true);
-        return report(`Emptied topic ${topic.name}.${undo ?? ""}`, done.backup_gap);
+        return outcome(onClose, `Emptied topic ${topic.name}.${undo ?? ""}`, gapWarning(done.backup_gap));
     };
     return (
         <Confirm verb="Empty topic" name={topic.name} typed action={empty} onClose={onClose}>

@@ -13,6 +13,7 @@ import { known, Page } from "../../ui/page";
 import { Tag } from "../../ui/status";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
+import { outcome } from "../outcome";
 import { changesText } from "../settings";
 import { Health } from "./health";
 
@@ -47,15 +48,21 @@ function columns(details: boolean): Columns<"/topics"> {
 
 function CreateTopic({ onClose }: Closable) {
     const create = async (value: FormValue) => {
+        const pairs = parsePairs(value("settings")).map(([key, text]) => [key, text.trim()]);
+        const settings: Record<string, string> = Object.fromEntries(pairs);
+        const kept = value("retention").trim();
+        if (kept && "retention.ms" in settings)
+            throw new Error("Set the retention in its field or in Settings, not both.");
+        if (kept) settings["retention.ms"] = kept === "forever" ? "-1" : kept.replaceAll(" ", "");
         const body: BodyOf<"post", "/topics"> = {
             name: value("name"),
             partitions: parseNumber(value("partitions")),
             replication_factor: parseNumber(value("replicas")),
-            settings: Object.fromEntries(parsePairs(value("settings")).map(([key, text]) => [key, text.trim()])),
+            settings,
         };
         const created = await send("post", "/topics", { body });
         navigate(topicHref(body.name));
-        return `Created topic ${body.name}. ${changesText(created)} ${created.warning ?? ""}`.trim();
+        return outcome(onClose, `Created topic ${body.name}. ${changesText(created)}`.trim(), created.warning);
     };
     return (
         <FormDialog title="Create a topic" verb="Create topic" action={create} onClose={onClose}>
@@ -70,7 +77,13 @@ function CreateTopic({ onClose }: Closable) {
                 <Field label="Partitions" name="partitions" placeholder="Cluster default" {...DIGITS} />
                 <Field label="Replication factor" name="replicas" placeholder="Cluster default" {...DIGITS} />
             </div>
-            <TextArea label="Settings" name="settings" rows={3} hint="Optional, one per line: retention.ms=86400000" />
+            <Field
+                label="Retention"
+                name="retention"
+                placeholder="Cluster default"
+                hint="Such as 12h, 30d or forever."
+            />
+            <TextArea label="Settings" name="settings" rows={3} hint="Optional, one per line: cleanup.policy=compact" />
         </FormDialog>
     );
 }

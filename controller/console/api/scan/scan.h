@@ -111,6 +111,9 @@ struct scan_partition *scan_next(struct scan *scan, int64_t *offset);
 /* `aborted` as for consumer_read. Takes bounded time, however well the records are compressed. */
 void scan_feed(struct scan *scan, struct bytes records, struct aborted_transaction *aborted, size_t aborted_count);
 void scan_fail(struct scan *scan, int16_t error);
+/* The offset from which scan_next will have the partition fetched in its next turn, unless the page is complete
+ * before; negative if it has no further turn. */
+int64_t scan_upcoming_offset(const struct scan *scan, const struct scan_partition *partition);
 /* Whether stopping now would waste a partly read window. */
 bool scan_is_in_window(const struct scan *scan);
 /* Whether no readable partition can have a better message than those held. If not, the scan was interrupted. */

@@ -3,8 +3,9 @@
  *
  * Backwards, a record counts as no older than those that were read before it in its window: it was appended after them,
  * and by its own timestamp it would hide them all. */
-#include "controller/console/api/scan.h"
+#include "controller/console/api/scan/scan.h"
 
+#include "common/base/integers.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
@@ -161,20 +162,29 @@ struct scan_pace scan_next_pace(const struct scan *scan)
         .window = covered > 0 ? (covered + 1) / 2 : scan->options.pace.window};
 }
 
+static int64_t window_low(const struct scan *scan, const struct scan_partition *partition)
+{
+    return partition->position - int64_min(partition->window, scan_remaining(scan, partition));
+}
+
+int64_t scan_upcoming_offset(const struct scan *scan, const struct scan_partition *partition)
+{
+    const int64_t lead_in = scan->options.pace.window == 0 && scan->partition_count > 1 ? WINDOW_LEAD_IN : 0;
+
+    if (!is_unsettled(scan, partition)) {
+        return -1;
+    }
+    return scan->options.backward ? int64_max(window_low(scan, partition) - lead_in, partition->start)
+                                  : partition->position;
+}
+
 static void begin_partition(struct scan *scan, struct scan_partition *partition)
 {
-    const int64_t left = scan_remaining(scan, partition);
-
     scan->current = partition;
-    scan->next = partition->position;
+    scan->next = scan_upcoming_offset(scan, partition);
     if (scan->options.backward) {
-        scan->next -= partition->window < left ? partition->window : left;
         scan->window.open = true;
-        scan->window.low = scan->next;
-        if (scan->options.pace.window == 0 && scan->partition_count > 1) {
-            scan->next -= WINDOW_LEAD_IN;
-            scan->next = scan->next > partition->start ? scan->next : partition->start;
-        }
+        scan->window.low = window_low(scan, partition);
         scan->window.first = scan->next;
         scan->window.latest = INT64_MIN;
         scan->window.bytes = 0;
