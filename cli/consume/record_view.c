@@ -3,6 +3,7 @@
 
 #include "common/base/base64.h"
 #include "common/base/crc32c.h"
+#include "common/schema/codec/json_scan.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -47,6 +48,7 @@ static bool add_keys(struct record_view *view, const struct arguments *arguments
 
         ASSERT(status == STATUS_OK); /* only a filter can be malformed */
         view->exact_key = count == 0 ? terms.exact_key : (struct bytes){0};
+        view->scalar_key = base64 || key[0] == '{' ? STRING_NULL : count == 0 ? string_of(key) : view->scalar_key;
     }
     return true;
 }
@@ -69,6 +71,7 @@ static bool take_search(struct record_view *view, const struct arguments *argume
         cli_hint("for example: --where 'customer.city = \"Bern\" and total >= 100'");
         return false;
     }
+    view->has_contained_text = arguments_has(arguments, "contains");
     return add_keys(view, arguments);
 }
 
@@ -144,14 +147,35 @@ static bool decode_part(struct record_view *view, const struct placed_record *pl
     return view->decoded[part].problem.size == 0;
 }
 
+/* --key 17 does not find the key {"id":17} of a schema, and that must not look as if there were no such record. */
+static void note_key_field(struct record_view *view, const struct record *record)
+{
+    struct decoded *key = &view->decoded[RECORD_KEY];
+
+    if (view->scalar_key.data == NULL || view->key_field.data != NULL || !codec_is_needed(record, RECORD_KEY)) {
+        return;
+    }
+    codec_decode(view->schemas->codec, record, RECORD_KEY, key);
+    if (key->form == DECODED_SCHEMA && key->doubt.size == 0 && string_starts_with(key->json, STRING("{\""))) {
+        const char *name = key->json.data + 2;
+        const char *end = json_skip_value(name - 1, key->json.data + key->json.size);
+
+        view->key_field = arena_copy_string(&view->arena, (struct string){name, (size_t)(end - 1 - name)});
+    }
+}
+
 static bool is_found(struct record_view *view, const struct placed_record *placed)
 {
     struct codec *codec = view->schemas != NULL ? view->schemas->codec : NULL;
     const enum search_verdict verdict = search_test(view->search, codec, placed->record);
 
     view->unsearched += verdict == SEARCH_UNDECODED;
+    view->uncompared += filter_take_mismatch(search_filter(view->search)) && verdict == SEARCH_MISS;
     if (codec == NULL) {
         return verdict == SEARCH_MATCH;
+    }
+    if (verdict == SEARCH_MISS) {
+        note_key_field(view, placed->record);
     }
     for (enum record_part part = RECORD_KEY; part < RECORD_PARTS; part++) {
         if (verdict == SEARCH_UNDECODED && search_examines(view->search, part) && !decode_part(view, placed, part)) {
@@ -232,6 +256,12 @@ void record_view_report_search(struct record_view *view)
         cli_note("warning: none of the compared records has the field %.*s", STRING_ARGS(text));
         cli_hint("give its whole path, such as customer.city; to see the fields: --decode --count 1 without --where");
     }
+    if (view->key_field.data != NULL && !view->told_key_field) {
+        view->told_key_field = true;
+        cli_note("warning: the topic has keys with fields, which --key compares only with a whole JSON object");
+        cli_hint("to search by a field: --where 'key.%.*s = %.*s'", STRING_ARGS(view->key_field),
+                 STRING_ARGS(view->scalar_key));
+    }
     if (view->unsearched == 0 || view->told_unsearched) {
         return;
     }
@@ -245,12 +275,16 @@ void record_view_report_search(struct record_view *view)
 
 bool record_view_search_failed(const struct record_view *view)
 {
-    const bool failed = view->unsearched > 0 && (view->schemas != NULL || view->has_text_key);
+    const bool failed =
+        view->unsearched > 0 && (view->schemas != NULL || view->has_text_key || view->has_contained_text);
 
     if (failed) {
         cli_error("%" PRId64 " of the records could not be searched", view->unsearched);
+    } else if (view->key_field.data != NULL) {
+        cli_error("--key %.*s cannot match a key that has fields, such as key.%.*s", STRING_ARGS(view->scalar_key),
+                  STRING_ARGS(view->key_field));
     }
-    return failed;
+    return failed || view->key_field.data != NULL;
 }
 
 void record_view_report(struct record_view *view, bool marked)
@@ -263,6 +297,10 @@ void record_view_report(struct record_view *view, bool marked)
     }
     view->told_unsearched = false; /* the count may have grown */
     record_view_report_search(view);
+    if (view->uncompared > 0) {
+        cli_note("warning: %" PRId64 " of the records that were left out had a value that could not be compared",
+                 view->uncompared);
+    }
     if (!marked && view->aborted + view->open > 0) {
         cli_note("warning: the output includes records that are not committed: %" PRId64 " aborted, %" PRId64 " open",
                  view->aborted, view->open);

@@ -27,7 +27,11 @@ struct record_view {
     bool lacks_schema; /* the last record could not be searched, because its schema was not found */
     /* Private. */
     bool has_text_key; /* --key, which an encoded key equals only once it is decoded */
+    bool has_contained_text; /* --contains, which the bytes of an encoded value need not contain */
+    struct string scalar_key;  /* the first --key, unless one of them is a JSON object; else null */
+    struct string key_field;   /* the first field of a key that is a record, which that cannot equal; else null */
     struct view_options options;
+    bool told_key_field;
     bool hinted;
     bool told_more_reasons;
     bool told_unsearched;
@@ -37,6 +41,7 @@ struct record_view {
     struct arena arena;
     struct decoded decoded[RECORD_PARTS];
     int64_t unsearched; /* did not decode, so the search could not tell */
+    int64_t uncompared; /* did not match, and had a value that the filter could not compare */
     int64_t undecoded;  /* of the printed records */
     int64_t unframed;   /* printed values without a schema id, in a topic that has a subject */
     int64_t aborted;

@@ -328,6 +328,9 @@ static enum filter_result test_comparison(struct filter *filter, size_t index, c
     const struct comparison *comparison = &filter->comparisons[index];
     const bool negated = (comparison->outcomes & IF_NOT) != 0;
     struct evaluation evaluation = begin_evaluation(filter, index, input);
+
+    /* Those of earlier records would hide whether this one can be compared. */
+    evaluation.findings &= ~(uint32_t)MET_MISMATCH;
     const bool holds = evaluate_part(&evaluation, input->text) != negated;
 
     evaluation.findings |= holds != negated ? MET_MATCH : 0;
@@ -337,7 +340,8 @@ static enum filter_result test_comparison(struct filter *filter, size_t index, c
         filter->findings[index] |= evaluation.findings & (MET_FIELD | MET_MATCH);
         return holds && !by_absence && !evaluation.undecided ? FILTER_TRUE : FILTER_UNKNOWN;
     }
-    filter->findings[index] = evaluation.findings | MET_RECORD | (input->doubtful ? MET_DOUBT : 0);
+    filter->mismatched = filter->mismatched || (evaluation.findings & MET_MISMATCH) != 0;
+    filter->findings[index] |= evaluation.findings | MET_RECORD | (input->doubtful ? MET_DOUBT : 0);
     return holds ? FILTER_TRUE : FILTER_FALSE;
 }
 
@@ -355,8 +359,11 @@ static void probe_node(struct filter *filter, const struct filter_node *node, en
     const uint32_t sought = comparison->with_word ? MET_MATCH : MET_FIELD;
 
     if ((before & sought) == 0 && comparison->part == part) {
+        const bool mismatched = filter->mismatched;
+
         (void)test_comparison(filter, node->comparison, input);
-        /* What this record lacks has no effect on the result. */
+        /* What this record lacks, or what cannot be compared in it, has no effect on the result. */
+        filter->mismatched = mismatched;
         filter->findings[node->comparison] &= before | ((before & MET_FIELD) != 0 ? sought : ~(uint32_t)MET_ABSENT);
     }
 }

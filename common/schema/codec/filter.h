@@ -61,6 +61,8 @@ struct string filter_take_absent_field(struct filter *filter);
 struct string filter_take_notice(struct filter *filter);
 /* Likewise for the end of a search: a field that only some records had, or an unquoted word that equalled no value. */
 struct string filter_take_caveat(struct filter *filter);
+/* Whether a test since the last call has met a value that it could not compare. False if `filter` is NULL. */
+bool filter_take_mismatch(struct filter *filter);
 /* Writes an array with the name, part, path and presence of each field: filter_fields in openapi.json. */
 void filter_write_fields(const struct filter *filter, struct json_writer *json);
 

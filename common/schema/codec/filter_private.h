@@ -21,6 +21,7 @@ enum filter_finding {
     MET_BOOLEAN = 1 << 6,
     MET_TIME = 1 << 7,
     MET_OBJECT = 1 << 8,
+    MET_MISMATCH = MET_TEXT | MET_NUMBER | MET_BOOLEAN | MET_TIME | MET_OBJECT,
     /* Assumptions. */
     MET_TEXT_ORDER = 1 << 9,
     MET_GROUPED_LITERAL = 1 << 10,
@@ -89,6 +90,7 @@ struct filter {
     struct comparison comparisons[FILTER_COMPARISONS_MAX];
     uint32_t findings[FILTER_COMPARISONS_MAX];
     size_t count;
+    bool mismatched; /* for filter_take_mismatch */
 };
 
 /* Fills in the rest of a literal from `text` and `quoted`. */

@@ -73,7 +73,10 @@ static struct string describe_finding(struct filter *filter, const struct compar
 
     switch (finding) {
     case MET_TEXT:
-        return describe_mismatch(filter, comparison, "text", "; to compare text, use double quotes");
+        return describe_mismatch(filter, comparison, "text",
+                                 literal->kind == JSON_NUMBER
+                                     ? "; text counts as a number only if it is written like 1234.5, and is not empty"
+                                     : "");
     case MET_NUMBER:
         return describe_mismatch(filter, comparison, "a number", "; write numbers like 1234.5");
     case MET_BOOLEAN:
@@ -122,6 +125,16 @@ struct string filter_take_notice(struct filter *filter)
         }
     }
     return STRING_NULL;
+}
+
+bool filter_take_mismatch(struct filter *filter)
+{
+    const bool mismatched = filter != NULL && filter->mismatched;
+
+    if (mismatched) {
+        filter->mismatched = false;
+    }
+    return mismatched;
 }
 
 /* A filter that compares the field with null has provided for its absence. */

@@ -1,6 +1,7 @@
 /* See search.h. */
 #include "common/schema/codec/search.h"
 
+#include "common/base/encoding.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/json/json_text.h"
@@ -135,16 +136,20 @@ static bool has_header(struct search *search, const struct record *record, struc
     return false;
 }
 
+/* `key` has 4 or 8 bytes. */
+static bool is_exact_integer(struct search *search, struct bytes key)
+{
+    buffer_clear(&search->scratch);
+    json_append_int64(&search->scratch, key.size == sizeof(int32_t) ? load_i32(key.data) : load_i64(key.data));
+    return has_search_text(search->exact_keys, text_of_bytes(buffer_bytes(&search->scratch)));
+}
+
 static bool decodes_to_exact_key(struct search *search, struct bytes key, const struct decoded *decoded)
 {
     const struct string json = decoded->json;
 
-    if (decoded->doubt.size > 0 && key.size == sizeof(int64_t)) {
-        buffer_clear(&search->scratch);
-        json_append_int64(&search->scratch, load_i64(key.data));
-        if (has_search_text(search->exact_keys, text_of_bytes(buffer_bytes(&search->scratch)))) {
-            return true;
-        }
+    if (decoded->doubt.size > 0 && key.size == sizeof(int64_t) && is_exact_integer(search, key)) {
+        return true;
     }
     if (json.size >= 2 && json.data[0] == '"' &&
         has_search_text(search->exact_keys,
@@ -223,7 +228,11 @@ static enum search_verdict test_part(struct search *search, struct codec *codec,
     } else {
         undecoded = schema_frame_read(record, part, &frame) != STATUS_NOT_FOUND;
     }
-    const bool found = (exact || decodes_to_exact_key(search, bytes, &decoded)) &&
+    /* An integer needs no schema, so it is found without a codec too. */
+    const bool integer = !exact && codec == NULL && !undecoded &&
+                         (bytes.size == sizeof(int32_t) || bytes.size == sizeof(int64_t)) && !utf8_is_plain_text(bytes);
+    const bool found = (exact || (integer && is_exact_integer(search, bytes)) ||
+                        decodes_to_exact_key(search, bytes, &decoded)) &&
                        (missing == NULL || (json_contains(decoded.json, missing->text, &search->scratch) &&
                                             first_missing_text(search, missing->next, raw, decoded.json) == NULL));
 

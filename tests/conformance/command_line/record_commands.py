@@ -355,14 +355,14 @@ class Records:
         def decoded(*words):
             return offsets('--until', '1700000000003', *words)
 
-        expect('contains', [0, 2], offsets('--contains', 'Zürich')[0])
-        found, errors = offsets('--contains', 'total')
+        expect('contains', [0, 2], offsets('--contains', 'Zürich', code=1)[0])
+        found, errors = offsets('--contains', 'total', code=1)
         expect('matches without decoding', [0], found)
         expect_in('warning', '3 of the records seem to have a schema', errors)
         expect_in('warning', 'has the field town.name\n', decoded('--where', 'total > 5 and town.name = Bern')[1])
         expect('warns of a field', False, 'has the field' in decoded('--where', 'total > 99 and city = Bern')[1])
         expect('two filters', [1], decoded('--where', 'total < 5 or total = 9', '--where', 'not total = 1')[0])
-        expect('two texts', [0], offsets('--contains', 'total', '--contains', 'Zürich')[0])
+        expect('two texts', [0], offsets('--contains', 'total', '--contains', 'Zürich', code=1)[0])
         expect('two headers', [1], offsets('--header', '=1', '--header', 'n=')[0])
         expect_in('warning', 'total cannot be compared with "1,5"', decoded('--where', 'total > 1,5')[1])
         expect_in('error', 'earlier than --from', offsets('--from', '1h', '--until', '2h', code=2)[1])

@@ -251,6 +251,25 @@ static void a_field_is_absent_only_if_no_record_has_it(void **state)
     search_destroy(search);
 }
 
+static void each_record_that_cannot_be_compared_is_reported(void **state)
+{
+    const struct search_terms terms = {.filter = STRING("a = 1 and total > 100")};
+    const struct record records[] = {{.value = BYTES("{\"a\":2,\"total\":\"\"}")},
+                                     {.value = BYTES("{\"a\":1,\"total\":\"1,200.50\"}")},
+                                     {.value = BYTES("{\"a\":1,\"total\":\"80\"}")},
+                                     {.value = BYTES("{\"a\":1,\"total\":\"\"}")}};
+    struct schema_problem problem;
+    struct search *search = NULL;
+
+    (void)state;
+    assert_int_equal(search_create(&terms, &search, &problem), STATUS_OK);
+    for (size_t i = 0; i < ARRAY_COUNT(records); i++) {
+        assert_int_equal(search_test(search, codec, &records[i]), SEARCH_MISS);
+        assert_int_equal(filter_take_mismatch(search_filter(search)), i % 2 == 1);
+    }
+    search_destroy(search);
+}
+
 static void a_record_that_does_not_decode_is_neither_a_match_nor_a_miss(void **state)
 {
     const struct bytes unknown = BYTES(PREFIX("\x09") USER_PAYLOAD);
@@ -466,6 +485,7 @@ int main(void)
         cmocka_unit_test(a_filter_reads_the_payload_of_a_json_schema),
         cmocka_unit_test(a_filter_decodes_only_the_fields_that_it_names),
         cmocka_unit_test(a_field_is_absent_only_if_no_record_has_it),
+        cmocka_unit_test(each_record_that_cannot_be_compared_is_reported),
         cmocka_unit_test(a_record_that_does_not_decode_is_neither_a_match_nor_a_miss),
     };
 
