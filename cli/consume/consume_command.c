@@ -19,6 +19,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
 #define ROUTES_AGE_MIN_NS (100 * NS_PER_MS)
 /* How often a reader of a whole topic looks for added partitions. */
@@ -134,6 +135,8 @@ static bool take_format(const struct cli *cli, struct consume *consume)
     consume->csv_form.excel = arguments_has(&cli->arguments, "excel");
     consume->csv_form.decimal_comma = arguments_has(&cli->arguments, "decimal-comma");
     consume->csv_form.only_fields = arguments_has(&cli->arguments, "fields");
+    /* A terminal would obey control characters. */
+    consume->csv_form.keeps_controls = consume->csv_form.only_fields && isatty(STDOUT_FILENO) != 1;
     consume->csv = arguments_has(&cli->arguments, "csv") || arguments_has(&cli->arguments, "columns") ||
                    consume->csv_form.excel || consume->csv_form.decimal_comma || consume->csv_form.only_fields;
     if (consume->csv && (consume->json || text != NULL || delimiter != NULL || key_delimiter != NULL)) {

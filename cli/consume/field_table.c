@@ -3,7 +3,7 @@
 
 #include "cli/client/cli.h"
 #include "cli/spool/spool.h"
-#include "cli/text/csv_rows.h"
+#include "cli/text/csv_records.h"
 #include "common/base/base64.h"
 #include "common/base/encoding.h"
 #include "common/base/endian.h"
@@ -137,11 +137,11 @@ bool field_table_add(struct field_table *table, const struct placed_record *plac
     const struct string json = json_of_part(table, placed, tombstone ? RECORD_KEY : RECORD_VALUE);
     const bool set = !tombstone && json.data[0] == '{'
                          ? set_member_cells(table, json)
-                         : set_cell(table, 0, tombstone ? STRING("deleted_key") : STRING("value"), json);
+                         : set_cell(table, 0, tombstone ? STRING(CSV_DELETED_KEY) : STRING("value"), json);
 
     buffer_clear(&table->row);
     for (size_t i = 0; i < table->count; i++) {
-        format_print_csv_field(table->form, table->columns[i].cell, &table->row);
+        format_print_csv_cell(table->form, table->columns[i].name, table->columns[i].cell, &table->row);
         table->columns[i].cell = STRING_NULL;
     }
     uint8_t *item = spool_add(&table->rows, sizeof(uint32_t) + table->row.size);

@@ -1,7 +1,7 @@
 /* See seek_file.h. */
 #include "cli/group/seek_file.h"
 
-#include "cli/text/csv_rows.h"
+#include "cli/text/csv_layout.h"
 #include "common/client/lag.h"
 #include "common/config/addresses.h"
 
@@ -186,7 +186,12 @@ static bool sort_file_rows(struct seek_file *file)
 bool seek_file_parse(struct seek_file *file, struct bytes text, struct string group)
 {
     struct file_reader reader = {.file = file, .group = group};
-    struct csv_rows *rows = csv_rows_create(0);
+    struct schema_problem ignored;
+    struct csv_layout layout;
+
+    /* take_row refuses the rows that a doubtful separator has split wrongly. */
+    (void)csv_layout_detect(text, &(struct csv_options){.header_line = CSV_NO_HEADER}, NULL, &layout, &ignored);
+    struct csv_rows *rows = csv_rows_create(layout.dialect);
     struct csv_row row;
     const char *why = NULL;
     enum status status;

@@ -1,10 +1,13 @@
-/* See held_records.h. An item is the size of the key, which is -1 for null, the key, and the value. */
+/* See held_records.h. An item is a byte that is 1 for a tombstone, the size of the key, which is -1 for null, the key,
+ * and the value. */
 #include "cli/produce/held_records.h"
 
 #include "common/base/endian.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define KEY_START (1 + sizeof(int32_t))
 
 int64_t input_files_size(const char *const *files, int file_count)
 {
@@ -33,13 +36,16 @@ bool held_records_wanted(const struct produce_input_options *input, const char *
 
 void held_records_add(struct spool *spool, const struct record_draft *draft)
 {
-    uint8_t *item = spool_add(spool, sizeof(int32_t) + draft->key.size + draft->value.size);
+    uint8_t *item = spool_add(spool, KEY_START + draft->key.size + draft->value.size);
 
-    store_u32(item, draft->key.data != NULL ? (uint32_t)draft->key.size : UINT32_MAX);
+    item[0] = draft->value.data == NULL;
+    store_u32(item + 1, draft->key.data != NULL ? (uint32_t)draft->key.size : UINT32_MAX);
     if (draft->key.size > 0) {
-        memcpy(item + sizeof(int32_t), draft->key.data, draft->key.size);
+        memcpy(item + KEY_START, draft->key.data, draft->key.size);
     }
-    memcpy(item + sizeof(int32_t) + draft->key.size, draft->value.data, draft->value.size);
+    if (draft->value.size > 0) {
+        memcpy(item + KEY_START + draft->key.size, draft->value.data, draft->value.size);
+    }
 }
 
 bool held_records_next(struct spool *spool, const struct produce_input_options *input, struct produce_record *record)
@@ -49,13 +55,14 @@ bool held_records_next(struct spool *spool, const struct produce_input_options *
     if (!spool_next(spool, &item)) {
         return false;
     }
-    const int32_t key_size = load_i32(item.data);
-    const struct bytes key = key_size >= 0 ? bytes_of(item.data + sizeof(int32_t), (size_t)key_size) : BYTES_NULL;
-    const size_t start = sizeof(int32_t) + key.size;
+    const int32_t key_size = load_i32(item.data + 1);
+    const struct bytes key = key_size >= 0 ? bytes_of(item.data + KEY_START, (size_t)key_size) : BYTES_NULL;
+    const size_t start = KEY_START + key.size;
+    const struct bytes value = item.data[0] != 0 ? BYTES_NULL : bytes_of(item.data + start, item.size - start);
 
     record->draft = (struct record_draft){.timestamp = TIMESTAMP_NONE,
                                           .key = key,
-                                          .value = bytes_of(item.data + start, item.size - start),
+                                          .value = value,
                                           .headers = input->headers,
                                           .header_count = input->header_count};
     record->partition = PRODUCE_PARTITION_ANY;

@@ -28,6 +28,8 @@ struct produce {
     bool shares_identity; /* with an earlier process, so a batch that is out of order is the owner's to report */
     bool waiting_told;   /* a note has said that a leader takes nothing */
     int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
+    bool too_large;       /* a leader has refused a batch for its size */
+    size_t message_size_max; /* the topic's max.message.bytes; 0: unknown */
     /* Called for each acknowledged batch; may be NULL. */
     void (*acknowledged)(struct produce *produce, const struct producer_batch *batch);
 };

@@ -10,6 +10,7 @@
 #include "cli/produce/produce_commands.h"
 #include "cli/produce/produce_source.h"
 #include "cli/produce/record_fields.h"
+#include "cli/produce/topic_checks.h"
 #include "cli/progress/progress_line.h"
 #include "cli/text/times.h"
 #include "cli/text/zone.h"
@@ -47,6 +48,9 @@ struct run {
     bool typed;         /* the input is a terminal */
     bool interrupted;
     bool zone_noted;
+    bool values_checked;               /* the first value has been compared with the topic */
+    bool refused;                      /* by that check, so nothing is sent */
+    struct cli_schemas *check_schemas; /* that it has opened; may be NULL */
 };
 
 static void interrupted(void *context)
@@ -109,6 +113,18 @@ static void add_record(struct run *run, const struct produce_record *record)
     }
 }
 
+/* Plain JSON would break the consumers of a topic with a schema. Only the first value is examined, so that other input
+ * costs no request. False after an error line. */
+static bool check_first_value(struct run *run, struct bytes value)
+{
+    const struct string text = {(const char *)value.data, value.size};
+
+    run->values_checked = value.data != NULL;
+    return !string_starts_with(text, STRING("{")) || run->encoder.chosen[RECORD_VALUE].named ||
+           run->setup->input.json || arguments_has(&run->produce->cli->arguments, "plain-values") ||
+           topic_check_plain_json(run->produce, run->source.held, &run->check_schemas);
+}
+
 /* Takes the records of what has been read, until there is none or the producer is full. True: there may be more. */
 static bool take_input(struct run *run)
 {
@@ -118,6 +134,10 @@ static bool take_input(struct run *run)
         const enum status status = produce_source_next(&run->source, &record);
 
         if (status == STATUS_END) {
+            return false;
+        }
+        if (status == STATUS_OK && !run->values_checked && !check_first_value(run, record.draft.value)) {
+            run->refused = true;
             return false;
         }
         if (status == STATUS_OK && record.zone_assumed && !run->zone_noted) {
@@ -139,7 +159,7 @@ static bool take_records(struct run *run)
     struct produce_record record;
     const bool more = take_input(run);
 
-    if (more || !run->source.held || !run->source.ended || run->source.failed > 0 || run->interrupted) {
+    if (more || !run->source.held || !run->source.ended || run->source.failed > 0 || run->interrupted || run->refused) {
         return more;
     }
     while (!producer_is_full(&run->produce->producer)) {
@@ -259,7 +279,7 @@ static bool produce_run(struct run *run)
         batch_widening_review(&run->widening, produce);
         const bool more = take_records(run);
 
-        if (run->held.failed && !source->ended) {
+        if (run->refused || (run->held.failed && !source->ended)) {
             return false;
         }
         if (source->ended && !more) {
@@ -482,6 +502,9 @@ static int send_input(struct run *run, uint64_t began_ns)
     if (run->source.held && run->source.failed > 0) {
         cli_error("nothing was sent");
     }
+    if (produce->too_large && run->source.held) {
+        cli_note("the largest record is that of %s, line %" PRId64, run->source.largest_file, run->source.largest_line);
+    }
     const int code =
         report(produce, run->source.failed + unsent, (env_now_ns(produce->session->env) - began_ns) / NS_PER_MS);
 
@@ -511,6 +534,10 @@ static int produce_prepared(struct produce *produce, struct produce_setup *setup
     if (code == EXIT_DONE && !record_fields_bind(&setup->fields, &setup->input, &run.encoder, &setup->arena)) {
         code = EXIT_FAILED;
     }
+    if (code == EXIT_DONE && run.source.held &&
+        !topic_check_settings(produce, setup->input.key_fields != NULL || setup->input.key.data != NULL)) {
+        code = EXIT_FAILED;
+    }
     if (code == EXIT_DONE) {
         produce_take_routes(produce);
         if (setup->partition >= produce->routes.partition_count) {
@@ -525,6 +552,7 @@ static int produce_prepared(struct produce *produce, struct produce_setup *setup
     session_destroy(produce->session);
     produce_source_deinit(&run.source);
     record_encoder_close(&run.encoder);
+    cli_schemas_close(run.check_schemas);
     memory_free(run.key_placement.keys);
     spool_deinit(&run.held);
     return code;

@@ -1,6 +1,7 @@
 /* Reading for `millrace produce`: see produce_source.h. */
 #include "cli/produce/produce_source.h"
 
+#include "cli/produce/topic_checks.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/encoding.h"
@@ -246,6 +247,24 @@ static void report_ignored(struct produce_source *source, struct string name)
     }
 }
 
+/* Returns why a record that is held could not be sent, or NULL. */
+static const char *check_size(struct produce_source *source, const struct record_draft *draft)
+{
+    const size_t size = RECORD_BATCH_HEADER_SIZE + record_size(draft, 0, 0);
+
+    if (size > source->largest_size) {
+        source->largest_size = size;
+        source->largest_line = source->input.number;
+        source->largest_file = source_name(source);
+    }
+    if (size > source->produce->producer.options.request_size_max) {
+        return "the record is larger than max.request.size; raise that with -X, and the topic's max.message.bytes";
+    }
+    return topic_fits_record(source->produce, draft)
+               ? NULL
+               : "the record is larger than the topic's max.message.bytes; raise that, or compress with -z zstd";
+}
+
 enum status produce_source_next(struct produce_source *source, struct produce_record *record)
 {
     struct schema_problem problem;
@@ -261,15 +280,12 @@ enum status produce_source_next(struct produce_source *source, struct produce_re
         status = STATUS_INVALID;
         why = problem.text;
     }
-    if (status == STATUS_OK && source->held &&
-        RECORD_BATCH_HEADER_SIZE + record_size(&record->draft, 0, 0) >
-            source->produce->producer.options.request_size_max) {
+    if (status == STATUS_OK && source->held && (why = check_size(source, &record->draft)) != NULL) {
         status = STATUS_TOO_LARGE;
-        why = "the record is larger than max.request.size; raise that with -X, and the topic's max.message.bytes";
     }
-    if (status == STATUS_OK && record->title_line > 0) {
-        cli_note("%s: the header is taken to be the row below the title in line %" PRId64, source_name(source),
-                 record->title_line);
+    for (struct string note;
+         source->input.table != NULL && (note = csv_records_take_note(source->input.table)).data != NULL;) {
+        cli_note("%s: %.*s", source_name(source), STRING_ARGS(note));
     }
     if (status == STATUS_END) {
         if (source->through && !source->reading && !source->ended) {

@@ -31,6 +31,10 @@ struct produce_source {
     int64_t failed; /* what was read, or should have been, and became no record */
     uint32_t reported[PRODUCE_REPORTED_MAX]; /* hashes of the ignored JSON members that a warning has named */
     size_t reported_count;
+    /* The largest record that was held, for when the topic's limit was not known beforehand. */
+    size_t largest_size;
+    int64_t largest_line;
+    const char *largest_file;
 
     struct env_job job;
     bool reading;       /* the job is out: what is below belongs to it */

@@ -1,6 +1,9 @@
 /* See record_fields.h. */
 #include "cli/produce/record_fields.h"
 
+/* The separator is detected in the first CSV_SAMPLE_SIZE bytes, which must reach the header. */
+#define HEADER_LINE_MAX 100
+
 /* False after an error line if any of the options is given. */
 static bool refuse_with(const struct arguments *arguments, const char *option, const char *const *others)
 {
@@ -26,6 +29,21 @@ static bool take_separator(const struct arguments *arguments, struct csv_options
     return true;
 }
 
+static bool take_header_line(const struct cli *cli, struct csv_options *csv)
+{
+    int64_t line;
+
+    if (!cli_option_integer(cli, "header-line", 0, HEADER_LINE_MAX, -1, &line)) {
+        return false;
+    }
+    if (line == 0 && csv->names.data == NULL) {
+        cli_error("--header-line 0 means that there is no header, so it needs --columns");
+        return false;
+    }
+    csv->header_line = line == 0 ? CSV_NO_HEADER : line > 0 ? line : 0;
+    return true;
+}
+
 bool record_fields_take(struct record_fields *fields, const struct cli *cli, struct produce_input_options *input)
 {
     static const char *const other_shapes[] = {"json", "whole", "delimiter", "key-delimiter", "null", NULL};
@@ -44,11 +62,13 @@ bool record_fields_take(struct record_fields *fields, const struct cli *cli, str
                                        .names = string_of(arguments_value(arguments, "columns")),
                                        .decimal_comma = arguments_has(arguments, "decimal-comma")};
     const bool csv = arguments_has(arguments, "csv") || arguments_has(arguments, "separator") ||
-                     fields->csv.names.data != NULL || fields->csv.decimal_comma;
+                     arguments_has(arguments, "header-line") || fields->csv.names.data != NULL ||
+                     fields->csv.decimal_comma;
 
     input->csv = csv ? &fields->csv : NULL;
     input->key_fields = fields->key.count > 0 ? &fields->key : NULL;
-    return take_separator(arguments, &fields->csv) && (!csv || refuse_with(arguments, "csv", other_shapes)) &&
+    return take_separator(arguments, &fields->csv) && take_header_line(cli, &fields->csv) &&
+           (!csv || refuse_with(arguments, "csv", other_shapes)) &&
            (fields->key.count == 0 || refuse_with(arguments, "key-field", other_keys));
 }
 

@@ -84,6 +84,7 @@ static void settle(struct produce *produce, const char *where, struct producer_b
             cli_hint("the limit applies to a batch, here of %d records: keep it below the limit with "
                      "-X batch.size=BYTES", record_count);
         }
+        produce->too_large = produce->too_large || code == ERROR_MESSAGE_TOO_LARGE;
         /* A denial holds for the whole topic, and the input may never end. */
         produce->hopeless = produce->hopeless || code == ERROR_TOPIC_AUTHORIZATION_FAILED;
     }

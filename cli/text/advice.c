@@ -140,7 +140,7 @@ static const struct advice advices[] = {
     {ERROR_NO_REASSIGNMENT_IN_PROGRESS, "no reassignment is in progress", "no action is needed"},
     {ERROR_GROUP_SUBSCRIBED_TO_TOPIC, "the group is still subscribed to the topic", "stop its consumers first"},
     {ERROR_INVALID_RECORD, "the node rejected a record",
-     "read the server's message; records of compacted topics need a key"},
+     "read the server's message; records of compacted topics need a key (produce: -K or --key-field)"},
     {ERROR_UNSTABLE_OFFSET_COMMIT, "a transactional offset commit is still pending", WAIT},
     {ERROR_THROTTLING_QUOTA_EXCEEDED, "a quota was exceeded", "wait, or raise the quota: millrace quota ls"},
     {ERROR_PRODUCER_FENCED, "a newer producer uses the same transactional id",

@@ -12,15 +12,23 @@ struct cell_reader {
     bool zone_assumed;     /* set when a time without a zone is read as UTC */
 };
 
-/* Whether a spreadsheet would take the text for a formula, once any leading apostrophes are removed. An export puts one
- * more apostrophe before such text, and cell_text removes one, so that any text survives both. */
+/* Whether a spreadsheet would take the text for a formula, once any leading apostrophes are removed. */
 bool cell_resembles_formula(struct bytes text);
+/* Whether Excel would drop the leading zeros of an integer, or round its last digits. */
+bool cell_has_fragile_digits(struct bytes text);
+/* Whether Excel would do that, or take the text for another number, a date or a time. */
+bool cell_is_changed_by_excel(struct bytes text, bool decimal_comma);
+/* Whether the text is apostrophes before any of these kinds of text. An export guards those with an apostrophe, and
+ * puts one more before text that already looks guarded. cell_text removes one, so that any text survives both. */
+bool cell_has_guard(struct bytes text);
 /* The text that a cell stands for. */
 struct string cell_text(struct string cell);
+/* The start of the text, for a message. */
+struct string cell_shortened(struct string text);
 /* Whether the cell, which may be null, has no value of this type. */
 bool cell_is_empty(struct string cell, const struct schema_field *field);
-/* Appends the JSON of a UTF-8 cell. Text that does not fit the field becomes a string, which the encoder then refuses
- * with the field's type. Returns NULL, or a constant that says what is wrong with the cell. */
+/* Appends the JSON of a UTF-8 cell. Returns NULL, or a constant that says what is wrong with the cell. The encoder
+ * may still refuse the value. */
 const char *cell_append_json(struct cell_reader *reader, struct string cell, const struct schema_field *field,
                              struct buffer *out);
 

@@ -5,10 +5,12 @@
 #include "common/base/encoding.h"
 #include "common/base/memory.h"
 #include "common/json/json_text.h"
-#include "common/schema/codec/json_scan.h"
 #include "common/schema/codec/json_schema.h"
 
-#define CELL_SHOWN_MAX 40
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NO_COLUMN SIZE_MAX
 
 struct csv_column {
     struct string heading;     /* trimmed; empty if the column has no name */
@@ -18,16 +20,24 @@ struct csv_column {
 
 struct csv_records {
     const struct csv_options *options;
-    struct csv_rows *rows;
+    struct buffer start;   /* the text, until its layout is known */
+    struct csv_rows *rows; /* NULL until then */
     struct arena arena;   /* of the header */
     struct arena scratch; /* of the current row */
     struct cell_reader cells;
     struct csv_column *columns; /* NULL until the header has been read */
     size_t column_count;        /* up to the last one with a name */
     size_t key_columns[KEY_FIELDS_MAX];
-    int64_t title_line;
+    size_t deleted_column; /* or NO_COLUMN */
+    struct csv_row header; /* as the file has it, with trimmed cells; zeroed if it has none */
+    int64_t row_number;    /* the last one in a first column without a name; -1: none yet */
+    struct buffer notes;   /* each ends with a line feed */
+    size_t notes_taken;    /* in bytes */
     struct buffer key;
     struct buffer value;
+    bool counting;         /* the next row must continue that number */
+    bool awaits_header;
+    bool ended;
     bool stopped;
 };
 
@@ -36,7 +46,8 @@ struct csv_records *csv_records_create(const struct csv_options *options)
     struct csv_records *records = memory_alloc_zero(1, sizeof(*records));
 
     records->options = options;
-    records->rows = csv_rows_create(options->separator);
+    records->deleted_column = NO_COLUMN;
+    records->row_number = -1;
     arena_init(&records->arena, SIZE_MAX / 2);
     arena_init(&records->scratch, JSON_TREE_MAX);
     records->cells = (struct cell_reader){.scratch = &records->scratch, .decimal_comma = options->decimal_comma};
@@ -49,25 +60,43 @@ void csv_records_destroy(struct csv_records *records)
         csv_rows_destroy(records->rows);
         arena_deinit(&records->arena);
         arena_deinit(&records->scratch);
+        buffer_deinit(&records->start);
+        buffer_deinit(&records->notes);
         buffer_deinit(&records->key);
         buffer_deinit(&records->value);
         memory_free(records);
     }
 }
 
-struct csv_rows *csv_records_rows(struct csv_records *records)
+void csv_records_add(struct csv_records *records, struct bytes bytes)
 {
-    return records->rows;
+    if (records->rows != NULL) {
+        csv_rows_add(records->rows, bytes);
+    } else {
+        buffer_append(&records->start, bytes.data, bytes.size);
+    }
 }
 
-static struct string shortened(struct string text)
+void csv_records_end(struct csv_records *records)
 {
-    size_t size = text.size < CELL_SHOWN_MAX ? text.size : CELL_SHOWN_MAX;
-
-    while (size < text.size && (text.data[size] & 0xc0) == 0x80) {
-        size++;
+    records->ended = true;
+    if (records->rows != NULL) {
+        csv_rows_end(records->rows);
     }
-    return (struct string){text.data, size};
+}
+
+struct string csv_records_take_note(struct csv_records *records)
+{
+    if (records->notes_taken == records->notes.size) {
+        records->notes_taken = 0;
+        records->notes.size = 0;
+        return STRING_NULL;
+    }
+    const char *note = (const char *)records->notes.data + records->notes_taken;
+    const size_t size = (size_t)((const char *)memchr(note, '\n', records->notes.size - records->notes_taken) - note);
+
+    records->notes_taken += size + 1;
+    return (struct string){note, size};
 }
 
 /* A byte-order mark begins the header of a file that was appended to another. */
@@ -93,7 +122,8 @@ static enum status find_key_columns(struct csv_records *records, struct schema_p
         if (found == NULL) {
             return schema_fail(problem, STATUS_INVALID,
                                "the header has no column \"%.*s\" for --key-field; its %zu columns begin with \"%.*s\"",
-                               STRING_ARGS(key->names[i]), header.count, STRING_ARGS(shortened(headings[0].name)));
+                               STRING_ARGS(key->names[i]), header.count,
+                               STRING_ARGS(cell_shortened(headings[0].name)));
         }
         records->key_columns[i] = (size_t)(found - headings);
     }
@@ -115,27 +145,28 @@ static enum status bind_column(struct csv_records *records, size_t index, struct
     const struct schema_fields *fields = records->options->fields;
     struct csv_column *column = &records->columns[index];
     const struct schema_field *field = fields != NULL ? field_find(fields, column->heading) : NULL;
-    struct exact_number number;
 
+    if (field == NULL && string_is(column->heading, CSV_DELETED_KEY) && !is_key_column(records, index)) {
+        records->deleted_column = index;
+        return records->options->key->count > 0
+                   ? STATUS_OK
+                   : schema_fail(problem, STATUS_INVALID,
+                                 "the column " CSV_DELETED_KEY " has the keys of tombstones, so the other rows need "
+                                 "keys too; name their field with --key-field");
+    }
     if (field == NULL && fields != NULL && !fields->open) {
         return is_key_column(records, index)
                    ? STATUS_OK
                    : schema_fail(problem, STATUS_INVALID,
-                                 "the schema has no field for the column \"%.*s\"; rename or remove it, or name the "
-                                 "columns with --columns if the file has no header",
-                                 STRING_ARGS(shortened(column->heading)));
-    }
-    /* The first row of a file without a header would be lost. */
-    if (field == NULL && records->options->key->count == 0 && exact_number_read(column->heading, &number)) {
-        return schema_fail(problem, STATUS_INVALID,
-                           "the header has the number %.*s as a name; if the file has no header, name its columns "
-                           "with --columns", STRING_ARGS(shortened(column->heading)));
+                                 "the schema has no field for the column \"%.*s\"; rename or remove it; if this row is "
+                                 "not the header, use --header-line, or --columns if there is none",
+                                 STRING_ARGS(cell_shortened(column->heading)));
     }
     column->field = field != NULL ? *field : (struct schema_field){column->heading, SCHEMA_FIELD_STRING};
     for (size_t i = 0; i < index; i++) {
         if (string_equal(records->columns[i].field.name, column->field.name)) {
             return schema_fail(problem, STATUS_INVALID, "the columns %zu and %zu are both named \"%.*s\"", i + 1,
-                               index + 1, STRING_ARGS(shortened(column->field.name)));
+                               index + 1, STRING_ARGS(cell_shortened(column->field.name)));
         }
     }
     buffer_clear(&records->value);
@@ -158,6 +189,13 @@ static enum status take_header(struct csv_records *records, const struct csv_row
     if (records->column_count == 0) {
         return schema_fail(problem, STATUS_INVALID, "the header has no names");
     }
+    /* An export of nothing but tombstones has no column for the key's field. */
+    if (records->column_count == 1 && records->options->key->count > 0 &&
+        string_is(records->columns[0].heading, CSV_DELETED_KEY) &&
+        !field_names_agree(records->options->key->names[0], STRING(CSV_DELETED_KEY))) {
+        records->deleted_column = 0;
+        return STATUS_OK;
+    }
     enum status status = find_key_columns(records, problem);
 
     for (size_t i = 0; i < records->column_count && status == STATUS_OK; i++) {
@@ -166,56 +204,124 @@ static enum status take_header(struct csv_records *records, const struct csv_row
     return status;
 }
 
-static enum status take_given_header(struct csv_records *records, struct schema_problem *problem)
+static void keep_header(struct csv_records *records, const struct csv_row *row)
 {
-    struct csv_rows *names = csv_rows_create(',');
-    struct csv_row row;
+    struct string *cells = arena_need(&records->arena, row->count, sizeof(*cells));
+
+    for (size_t i = 0; i < row->count; i++) {
+        cells[i] = arena_copy_string(&records->arena, heading_of(row->cells[i]));
+    }
+    records->header = *row;
+    records->header.cells = cells;
+}
+
+/* `names` is NULL without --columns. Sets row->line for an error. */
+static enum status take_layout(struct csv_records *records, const struct csv_row *names, struct csv_row *row,
+                               struct schema_problem *problem)
+{
+    struct csv_layout layout;
+    const enum status status =
+        csv_layout_detect(buffer_bytes(&records->start), records->options, names, &layout, problem);
+
+    row->line = layout.dialect.first_line;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    records->rows = csv_rows_create(layout.dialect);
+    csv_rows_add(records->rows, buffer_bytes(&records->start));
+    if (records->ended) {
+        csv_rows_end(records->rows);
+    }
+    records->awaits_header = layout.has_header;
+    if (layout.has_title) {
+        buffer_append_format(&records->notes, "the header is in line %" PRId64 ", and the lines above it are skipped\n",
+                             row->line);
+    }
+    if (layout.has_header && names != NULL) {
+        buffer_append_format(&records->notes, "--columns replaces the header in line %" PRId64 "\n", row->line);
+    }
+    return names != NULL ? take_header(records, names, problem) : STATUS_OK;
+}
+
+static enum status begin_table(struct csv_records *records, struct csv_row *row, struct schema_problem *problem)
+{
+    if (records->options->names.data == NULL) {
+        return take_layout(records, NULL, row, problem);
+    }
+    struct csv_rows *list = csv_rows_create((struct csv_dialect){.separator = ',', .padded = true});
+    struct csv_row names;
     const char *why = NULL;
 
-    csv_rows_add(names, bytes_of_string(records->options->names));
-    csv_rows_end(names);
-    const enum status status = csv_rows_next(names, &row, &why) == STATUS_OK
-                                   ? take_header(records, &row, problem)
+    row->line = 1;
+    csv_rows_add(list, bytes_of_string(records->options->names));
+    csv_rows_end(list);
+    const enum status status = csv_rows_next(list, &names, &why) == STATUS_OK
+                                   ? take_layout(records, &names, row, problem)
                                    : schema_fail(problem, STATUS_INVALID, "--columns needs names between commas");
 
-    csv_rows_destroy(names);
+    csv_rows_destroy(list);
     return status;
 }
 
-static bool is_title(const struct csv_records *records, const struct csv_row *row)
-{
-    size_t filled = 0;
-
-    for (size_t i = 0; i < row->count; i++) {
-        filled += csv_trim(row->cells[i]).size > 0;
-    }
-    return filled == 1 && csv_rows_have_columns(records->rows);
-}
-
+/* An export puts quotes around a value that equals its column's name, which tells such a record from a header. */
 static bool repeats_header(const struct csv_records *records, const struct csv_row *row)
 {
-    bool repeats = records->column_count > 1 && row->count >= records->column_count;
+    const struct csv_row *header = &records->header;
+    bool repeats = header->count > 1 && row->count == header->count && row->quotes == header->quotes;
 
-    for (size_t i = 0; i < records->column_count && repeats; i++) {
-        repeats = string_equal(heading_of(row->cells[i]), records->columns[i].heading);
+    for (size_t i = 0; i < header->count && repeats; i++) {
+        repeats = string_equal(heading_of(row->cells[i]), header->cells[i]);
     }
     return repeats;
 }
 
-static enum status check_shape(const struct csv_records *records, const struct csv_row *row,
-                               struct schema_problem *problem)
+static bool is_number(struct string cell, int64_t number)
 {
+    char text[sizeof("-9223372036854775808")];
+
+    (void)snprintf(text, sizeof(text), "%" PRId64, number);
+    return string_is(csv_trim(cell), text);
+}
+
+/* pandas and R number the rows in a first column without a name. Leaving it out loses nothing only while it counts
+ * from 0 or 1, which it does anew in each of several joined files. */
+static bool take_row_number(struct csv_records *records, struct string cell)
+{
+    const int64_t candidates[] = {records->counting ? records->row_number + 1 : 0, 1};
+
+    for (size_t i = 0; i < (records->counting ? 1 : ARRAY_COUNT(candidates)); i++) {
+        if (is_number(cell, candidates[i])) {
+            if (records->row_number < 0) {
+                buffer_append_format(&records->notes, "column 1 is left out: it has no name, and numbers the rows\n");
+            }
+            records->row_number = candidates[i];
+            records->counting = true;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status check_shape(struct csv_records *records, const struct csv_row *row, struct schema_problem *problem)
+{
+    const bool numbered = records->columns[0].heading.size == 0 && take_row_number(records, row->cells[0]);
+
     if (row->count < records->column_count) {
         return schema_fail(problem, STATUS_INVALID, "the row has %zu cell%s, but the header has %zu", row->count,
                            row->count == 1 ? "" : "s", records->column_count);
     }
-    for (size_t i = 0; i < row->count; i++) {
-        if ((i >= records->column_count || records->columns[i].heading.size == 0) && csv_trim(row->cells[i]).size > 0) {
-            return schema_fail(problem, STATUS_INVALID,
-                               "column %zu has \"%.*s\", but no name in the header; put a cell with the separator in "
-                               "quotes, and remove rows above the header", i + 1,
-                               STRING_ARGS(shortened(row->cells[i])));
+    for (size_t i = numbered; i < row->count; i++) {
+        if ((i < records->column_count && records->columns[i].heading.size > 0) || csv_trim(row->cells[i]).size == 0) {
+            continue;
         }
+        const char *advice =
+            i < records->column_count ? "name the column, or remove it (in pandas, save with index=False)"
+            : records->column_count == 1 && records->header.count <= 1
+                ? "give the header's line with --header-line, or another --separator if there is only one column"
+                : "put a cell with the separator in quotes, or give the header's line with --header-line";
+
+        return schema_fail(problem, STATUS_INVALID, "column %zu has \"%.*s\", but no name in the header; %s", i + 1,
+                           STRING_ARGS(cell_shortened(row->cells[i])), advice);
     }
     return STATUS_OK;
 }
@@ -229,8 +335,8 @@ static enum status append_cell(struct csv_records *records, const struct csv_row
         return STATUS_OK;
     }
     return schema_fail(problem, STATUS_INVALID, "%.*s: \"%.*s\" %s",
-                       STRING_ARGS(shortened(records->columns[index].heading)),
-                       STRING_ARGS(shortened(row->cells[index])), fault);
+                       STRING_ARGS(cell_shortened(records->columns[index].heading)),
+                       STRING_ARGS(cell_shortened(row->cells[index])), fault);
 }
 
 static enum status make_value(struct csv_records *records, const struct csv_row *row, struct schema_problem *problem)
@@ -261,17 +367,6 @@ static enum status make_value(struct csv_records *records, const struct csv_row 
     return status;
 }
 
-/* Some programs write the id 12 as 12.0, which must not become another key. */
-static void drop_zero_fraction(struct buffer *number)
-{
-    size_t size = number->size;
-
-    while (size > 0 && number->data[size - 1] == '0') {
-        size--;
-    }
-    number->size = size > 0 && number->data[size - 1] == '.' ? size - 1 : number->size;
-}
-
 static enum status make_key(struct csv_records *records, const struct csv_row *row, struct schema_problem *problem)
 {
     const struct key_fields *key = records->options->key;
@@ -285,46 +380,89 @@ static enum status make_key(struct csv_records *records, const struct csv_row *r
 
         if (csv_trim(text).size == 0) {
             return schema_fail(problem, STATUS_INVALID, "the key's column \"%.*s\" is empty",
-                               STRING_ARGS(shortened(records->columns[index].heading)));
+                               STRING_ARGS(cell_shortened(records->columns[index].heading)));
         }
         key_fields_punctuate(key, i, &records->key);
         if (key->encoded) {
             status = append_cell(records, row, index, &key->types[i], &records->key, problem);
         } else if (field->kind == SCHEMA_FIELD_NUMBER) {
             status = append_cell(records, row, index, field, &records->key, problem);
-            drop_zero_fraction(&records->key);
         } else {
             json_append_raw(&records->key, field->kind == SCHEMA_FIELD_STRING ? text : csv_trim(text));
+        }
+        if ((key->encoded ? key->types[i].kind : field->kind) == SCHEMA_FIELD_NUMBER) {
+            key_fields_drop_zero_fraction(&records->key);
         }
     }
     key_fields_punctuate(key, key->count, &records->key);
     return status;
 }
 
-/* Passes over titles and headers. Every error ends the table. */
+/* The cell has the whole key, as `consume --fields` prints it. */
+static enum status make_tombstone(struct csv_records *records, const struct csv_row *row,
+                                  struct schema_problem *problem)
+{
+    static const struct schema_field object = {.kind = SCHEMA_FIELD_NESTED};
+    const struct key_fields *key = records->options->key;
+    const size_t index = records->deleted_column;
+
+    for (size_t i = 0; i < records->column_count; i++) {
+        if (i != index && records->columns[i].heading.size > 0 && row->cells[i].size > 0) {
+            return schema_fail(problem, STATUS_INVALID,
+                               "a row with a " CSV_DELETED_KEY " is a tombstone, but this one has a value in column "
+                               "%zu; empty one of them, or rename the column", i + 1);
+        }
+    }
+    buffer_clear(&records->key);
+    if (key->encoded) {
+        return append_cell(records, row, index, key->types[0].name.data != NULL ? &object : key->types, &records->key,
+                           problem);
+    }
+    json_append_raw(&records->key, cell_text(row->cells[index]));
+    return STATUS_OK;
+}
+
+static enum status end_table(struct csv_records *records, struct csv_row *row, struct schema_problem *problem)
+{
+    int64_t line;
+    const int64_t empty = csv_rows_count_empty(records->rows, &line);
+
+    records->stopped = true;
+    if (records->awaits_header) {
+        row->line = records->options->header_line > 0 ? records->options->header_line : 1;
+        return schema_fail(problem, STATUS_INVALID, "the input %s, so there is no header",
+                           row->line > 1 ? "has no text from this line on" : "is empty");
+    }
+    if (empty > 0) {
+        buffer_append_format(&records->notes, "%" PRId64 " row%s without text skipped, from line %" PRId64 " on\n",
+                             empty, empty == 1 ? "" : "s", line);
+    }
+    return STATUS_END;
+}
+
+/* Passes over headers. Every error ends the table. */
 static enum status next_data_row(struct csv_records *records, struct csv_row *row, struct schema_problem *problem)
 {
-    enum status status = STATUS_OK;
+    if (records->rows == NULL && !records->ended && records->start.size < CSV_SAMPLE_SIZE) {
+        return STATUS_END;
+    }
+    enum status status = records->rows == NULL ? begin_table(records, row, problem) : STATUS_OK;
     const char *why = NULL;
 
     while (status == STATUS_OK && (status = csv_rows_next(records->rows, row, &why)) == STATUS_OK) {
-        if (records->columns == NULL && records->options->names.data == NULL) {
-            const bool title = is_title(records, row);
-
-            records->title_line = title ? row->line : records->title_line;
-            status = title ? STATUS_OK : take_header(records, row, problem);
-            continue;
-        }
-        status = records->columns == NULL ? take_given_header(records, problem) : STATUS_OK;
-        if (status == STATUS_OK && !repeats_header(records, row)) {
+        if (records->awaits_header) {
+            records->awaits_header = false;
+            keep_header(records, row);
+            status = records->columns == NULL ? take_header(records, row, problem) : STATUS_OK;
+        } else if (repeats_header(records, row)) {
+            records->counting = false;
+            buffer_append_format(&records->notes, "line %" PRId64 " repeats the header and is skipped\n", row->line);
+        } else {
             return STATUS_OK;
         }
     }
-    if (status == STATUS_END && records->columns == NULL && records->options->names.data == NULL &&
-        csv_rows_have_ended(records->rows)) {
-        row->line = records->title_line > 0 ? records->title_line : 1;
-        why = records->title_line > 0 ? "no row has text in more than one cell, so there is no header"
-                                      : "the input is empty, so there is no header";
+    if (status == STATUS_END && records->ended) {
+        return end_table(records, row, problem);
     }
     return why != NULL ? schema_fail(problem, STATUS_INVALID, "%s", why) : status;
 }
@@ -336,17 +474,18 @@ enum status csv_records_next(struct csv_records *records, struct csv_record *rec
 
     records->stopped = records->stopped || status == STATUS_INVALID;
     *record = (struct csv_record){.line = row.line, .last = records->stopped};
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK || (status = check_shape(records, &row, problem)) != STATUS_OK) {
         return status;
     }
     arena_reset(&records->scratch);
-    status = check_shape(records, &row, problem);
-    status = status == STATUS_OK ? make_value(records, &row, problem) : status;
-    status = status == STATUS_OK ? make_key(records, &row, problem) : status;
+    if (records->deleted_column != NO_COLUMN && row.cells[records->deleted_column].size > 0) {
+        status = make_tombstone(records, &row, problem);
+    } else {
+        status = make_value(records, &row, problem);
+        status = status == STATUS_OK ? make_key(records, &row, problem) : status;
+        record->value = buffer_bytes(&records->value);
+    }
     record->key = records->options->key->count > 0 ? buffer_bytes(&records->key) : BYTES_NULL;
-    record->value = buffer_bytes(&records->value);
     record->zone_assumed = records->cells.zone_assumed;
-    record->title_line = records->title_line;
-    records->title_line = 0;
     return status;
 }

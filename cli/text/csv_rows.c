@@ -6,11 +6,9 @@
 
 #include <csv.h>
 
-/* The separator is detected in this much text, and in at most so many rows. */
-#define DETECTION_BYTES 65536
-#define DETECTION_ROWS 32
 /* libcsv grows the memory of a cell by a fixed step. */
 #define CELL_GROWTH (1U << 20U)
+#define LENIENT_OPTIONS (CSV_STRICT_FINI | CSV_EMPTY_IS_NULL)
 
 struct csv_rows {
     struct csv_parser parser;
@@ -20,23 +18,22 @@ struct csv_rows {
     struct string cells[CSV_CELLS_MAX];
     size_t count;    /* of the row's cells; may exceed CSV_CELLS_MAX */
     size_t row_size; /* bytes that were parsed since the last row */
-    size_t quotes;   /* among those; counted until there is a bare cell */
+    size_t quotes;   /* among those */
     int64_t line;    /* of the byte at `at` */
     int64_t row_line;
-    char separator;
-    bool has_columns;
-    bool has_bare_cell; /* some cell so far has had no quotes */
+    int64_t empty_count;
+    int64_t empty_line;
+    struct csv_dialect dialect;
+    bool has_quoted_cell; /* in the current row; only known if tabs separate the cells */
+    bool has_bare_cell;   /* some cell so far has had no quotes */
     bool begun;
     bool ended;
     bool stopped;
     bool row_complete;
-    bool after_return; /* the last parsed byte is a carriage return */
+    uint8_t last; /* the last parsed byte */
 };
 
-/* The shape of the first rows with one separator. */
-struct separator_trial {
-    size_t widths[DETECTION_ROWS];
-    size_t row_count;
+struct padding_count {
     size_t width;    /* of the current row */
     size_t unpadded; /* cells that follow a separator directly */
     size_t padded;   /* cells that follow a separator and a blank */
@@ -52,13 +49,15 @@ static int is_space(unsigned char character)
     return character == ' ';
 }
 
-struct csv_rows *csv_rows_create(char separator)
+struct csv_rows *csv_rows_create(struct csv_dialect dialect)
 {
     struct csv_rows *rows = memory_alloc_zero(1, sizeof(*rows));
 
-    (void)csv_init(&rows->parser, CSV_STRICT | CSV_STRICT_FINI | CSV_EMPTY_IS_NULL);
+    (void)csv_init(&rows->parser, CSV_STRICT | LENIENT_OPTIONS);
     csv_set_blk_size(&rows->parser, CELL_GROWTH);
-    rows->separator = separator;
+    csv_set_delim(&rows->parser, (unsigned char)dialect.separator);
+    csv_set_space_func(&rows->parser, dialect.padded ? is_space : is_never_space);
+    rows->dialect = dialect;
     rows->line = 1;
     return rows;
 }
@@ -87,14 +86,10 @@ void csv_rows_end(struct csv_rows *rows)
     rows->ended = true;
 }
 
-bool csv_rows_have_columns(const struct csv_rows *rows)
+int64_t csv_rows_count_empty(const struct csv_rows *rows, int64_t *first_line)
 {
-    return rows->has_columns;
-}
-
-bool csv_rows_have_ended(const struct csv_rows *rows)
-{
-    return rows->ended;
+    *first_line = rows->empty_line;
+    return rows->empty_count;
 }
 
 struct string csv_trim(struct string cell)
@@ -110,82 +105,31 @@ struct string csv_trim(struct string cell)
 
 static void count_cell(void *data, size_t size, void *context)
 {
-    struct separator_trial *trial = context;
+    struct padding_count *count = context;
 
-    if (trial->width++ > 0 && size > 0 && trial->row_count < DETECTION_ROWS) {
-        *(*(const char *)data == ' ' ? &trial->padded : &trial->unpadded) += 1;
+    if (count->width++ > 0 && size > 0) {
+        *(*(const char *)data == ' ' ? &count->padded : &count->unpadded) += 1;
     }
 }
 
 static void count_row(int terminator UNUSED, void *context)
 {
-    struct separator_trial *trial = context;
-
-    if (trial->row_count < DETECTION_ROWS) {
-        trial->widths[trial->row_count++] = trial->width;
-    }
-    trial->width = 0;
+    ((struct padding_count *)context)->width = 0;
 }
 
-/* Grows with the number of rows that have the same width, and then with that width. 0 if no row has the separator. */
-static size_t try_separator(struct bytes text, char separator, struct separator_trial *trial)
+bool csv_is_padded(struct bytes text, char separator)
 {
+    struct padding_count count = {0};
     struct csv_parser parser;
-    size_t best = 0;
 
     (void)csv_init(&parser, 0);
     csv_set_delim(&parser, (unsigned char)separator);
     csv_set_space_func(&parser, is_never_space);
-    csv_set_blk_size(&parser, DETECTION_BYTES);
-    (void)csv_parse(&parser, text.data, text.size < DETECTION_BYTES ? text.size : DETECTION_BYTES, count_cell,
-                    count_row, trial);
-    (void)csv_fini(&parser, count_cell, count_row, trial);
+    csv_set_blk_size(&parser, CELL_GROWTH);
+    (void)csv_parse(&parser, text.data, text.size, count_cell, count_row, &count);
+    (void)csv_fini(&parser, count_cell, count_row, &count);
     csv_free(&parser);
-    for (size_t i = 0; i < trial->row_count; i++) {
-        size_t score = trial->widths[i];
-
-        for (size_t k = 0; k < trial->row_count; k++) {
-            score += trial->widths[k] == trial->widths[i] ? DETECTION_BYTES : 0;
-        }
-        best = trial->widths[i] > 1 && score > best ? score : best;
-    }
-    return best;
-}
-
-/* False if the text is UTF-16. */
-static bool begin_text(struct csv_rows *rows)
-{
-    struct bytes text = buffer_bytes(&rows->text);
-    const size_t named = strlen("sep=");
-    char candidates[] = ",;\t|";
-    size_t best = 0;
-
-    if (!text_skip_mark(&text)) {
-        return false;
-    }
-    if (text.size > named + 1 && memcmp(text.data, "sep=", named) == 0 &&
-        (text.data[named + 1] == '\r' || text.data[named + 1] == '\n')) {
-        rows->separator = (char)text.data[named];
-        text = bytes_of(text.data + named + 1, text.size - named - 1);
-    }
-    if (rows->separator != 0) {
-        candidates[0] = rows->separator;
-        candidates[1] = 0;
-    }
-    rows->at = rows->text.size - text.size;
-    for (const char *candidate = candidates; *candidate != 0; candidate++) {
-        struct separator_trial trial = {0};
-        const size_t score = try_separator(text, *candidate, &trial);
-
-        if (candidate == candidates || score > best) {
-            best = score;
-            csv_set_delim(&rows->parser, (unsigned char)*candidate);
-            /* Blanks belong to a cell, unless the file has one after nearly every separator. */
-            csv_set_space_func(&rows->parser, trial.padded > 4 * trial.unpadded ? is_space : is_never_space);
-        }
-    }
-    rows->has_columns = best > 0;
-    return true;
+    return count.padded > 4 * count.unpadded;
 }
 
 /* Until the row is complete, a cell's `data` only tells whether it is null, because `contents` may move. */
@@ -208,12 +152,22 @@ static void take_row(int terminator UNUSED, void *context)
 
 static size_t count_quotes(struct bytes text)
 {
+    const uint8_t *first = memchr(text.data, '"', text.size);
     size_t count = 0;
 
-    for (size_t i = 0; i < text.size; i++) {
-        count += text.data[i] == '"';
+    for (const uint8_t *at = first; first != NULL && at < text.data + text.size; at++) {
+        count += *at == '"';
     }
     return count;
+}
+
+/* Databases write tab-separated text without quoting, so a quote inside such a cell is text, as in 5" nail. A row with
+ * a cell in quotes is still parsed strictly, because libcsv would otherwise let a stray quote swallow later rows. */
+static void allow_inner_quotes(struct csv_rows *rows, struct bytes piece)
+{
+    rows->has_quoted_cell = rows->has_quoted_cell || memmem(piece.data, piece.size, "\t\"", 2) != NULL ||
+                            (piece.data[0] == '"' && (rows->row_size == 0 || rows->last == '\t'));
+    (void)csv_set_opts(&rows->parser, rows->has_quoted_cell ? CSV_STRICT | LENIENT_OPTIONS : LENIENT_OPTIONS);
 }
 
 /* Parses up to the next line end, so that at most one row is completed. False if the text is not CSV. */
@@ -226,12 +180,20 @@ static bool parse_line(struct csv_rows *rows)
 
     end = early != NULL ? early : end;
     size = end != NULL ? (size_t)(end - start) + 1 : size;
+    const bool ignored = rows->line < rows->dialect.first_line;
+
+    if (rows->dialect.separator == '\t' && !rows->dialect.padded && !ignored) {
+        allow_inner_quotes(rows, bytes_of(start, size));
+    }
     rows->row_line = rows->row_size == 0 ? rows->line : rows->row_line;
-    rows->line += end != NULL && !(rows->after_return && *start == '\n');
-    rows->after_return = early != NULL;
-    rows->row_size += rows->row_size > 0 || start != end ? size : 0;
-    rows->quotes += rows->has_bare_cell ? 0 : count_quotes(bytes_of(start, size));
+    rows->line += end != NULL && !(rows->last == '\r' && *start == '\n');
+    rows->last = start[size - 1];
     rows->at += size;
+    if (ignored) {
+        return true;
+    }
+    rows->row_size += rows->row_size > 0 || start != end ? size : 0;
+    rows->quotes += count_quotes(bytes_of(start, size));
     return csv_parse(&rows->parser, start, size, take_cell, take_row, rows) == size;
 }
 
@@ -243,6 +205,7 @@ static const char *parse_row(struct csv_rows *rows)
         rows->count = 0;
         rows->row_size = 0;
         rows->quotes = 0;
+        rows->has_quoted_cell = false;
         buffer_clear(&rows->contents);
     }
     while (!rows->row_complete && rows->at < rows->text.size) {
@@ -263,7 +226,9 @@ static const char *parse_row(struct csv_rows *rows)
 static const char *finish_row(struct csv_rows *rows)
 {
     const char *at = (const char *)buffer_bytes(&rows->contents).data;
-    bool valid = utf8_valid(buffer_bytes(&rows->contents)) && memchr(at, 0, rows->contents.size) == NULL;
+    /* Zero bytes betray UTF-16 in the first row. An export has them only in quotes. */
+    bool valid = utf8_valid(buffer_bytes(&rows->contents)) &&
+                 ((rows->has_bare_cell && rows->quotes > 0) || memchr(at, 0, rows->contents.size) == NULL);
 
     /* libcsv does not tell which cells had quotes. Those that had them account for two, and two for each inner one. */
     rows->has_bare_cell =
@@ -280,13 +245,16 @@ static const char *finish_row(struct csv_rows *rows)
 enum status csv_rows_next(struct csv_rows *rows, struct csv_row *row, const char **why)
 {
     *why = NULL;
-    if (rows->stopped || (!rows->begun && !rows->ended && rows->text.size < DETECTION_BYTES)) {
+    if (rows->stopped || (!rows->begun && rows->text.size == 0)) {
         return STATUS_END;
     }
     if (!rows->begun) {
+        struct bytes text = buffer_bytes(&rows->text);
+
         rows->begun = true;
         rows->row_line = 1;
-        *why = begin_text(rows) ? NULL : TEXT_IS_UTF16;
+        *why = text_skip_mark(&text) ? NULL : TEXT_IS_UTF16;
+        rows->at = rows->text.size - text.size;
     }
     while (*why == NULL && (*why = parse_row(rows)) == NULL) {
         const struct bytes contents = buffer_bytes(&rows->contents);
@@ -294,12 +262,16 @@ enum status csv_rows_next(struct csv_rows *rows, struct csv_row *row, const char
         if (!rows->row_complete) {
             return STATUS_END;
         }
-        if (csv_trim((struct string){(const char *)contents.data, contents.size}).size > 0) {
+        if (csv_trim((struct string){(const char *)contents.data, contents.size}).size > 0 ||
+            (rows->has_bare_cell && rows->quotes > 0)) {
             *why = finish_row(rows);
             break;
         }
+        if (rows->count > 1 && rows->empty_count++ == 0) {
+            rows->empty_line = rows->row_line;
+        }
     }
-    *row = (struct csv_row){.cells = rows->cells, .count = *why == NULL ? rows->count : 0, .line = rows->row_line};
+    *row = (struct csv_row){rows->cells, *why == NULL ? rows->count : 0, rows->row_line, rows->quotes};
     rows->stopped = *why != NULL;
     return rows->stopped ? STATUS_INVALID : STATUS_OK;
 }

@@ -1,9 +1,8 @@
 /* Splits CSV into rows with libcsv, as spreadsheets and databases save it. Pure: bytes are added as they come, and rows
  * are taken until there is none.
  *
- * The separator is a comma, a semicolon, a tab or a vertical bar: the one that Excel's line "sep=;" names, or else the
- * one that gives most of the first rows the same number of cells. A byte-order mark is dropped, lines may end in any of
- * the three ways, and rows without text are skipped. */
+ * A byte-order mark is dropped, and lines may end in any of the three ways. A row without text is skipped, unless its
+ * quotes mark empty text. */
 #ifndef CLI_CSV_ROWS_H
 #define CLI_CSV_ROWS_H
 
@@ -18,16 +17,23 @@ struct csv_row {
     /* UTF-8. An empty cell is null, unless it has quotes in a file that does not put them around every cell. */
     const struct string *cells;
     size_t count;
-    int64_t line; /* where the row begins, from 1 */
+    int64_t line;  /* where the row begins, from 1 */
+    size_t quotes; /* the number of quote characters that it was written with */
+};
+
+struct csv_dialect {
+    char separator;
+    bool padded;        /* blanks around a cell are not part of it */
+    int64_t first_line; /* earlier lines are ignored, and need not be CSV */
 };
 
 struct csv_rows;
 
-/* `separator` 0: detect it. Never NULL. */
-struct csv_rows *csv_rows_create(char separator);
+/* Never NULL. */
+struct csv_rows *csv_rows_create(struct csv_dialect dialect);
 /* NULL is allowed. */
 void csv_rows_destroy(struct csv_rows *rows);
-/* Copies. */
+/* Copies. The first piece must not end within a byte-order mark. */
 void csv_rows_add(struct csv_rows *rows, struct bytes bytes);
 /* No more bytes will come. */
 void csv_rows_end(struct csv_rows *rows);
@@ -35,11 +41,11 @@ void csv_rows_end(struct csv_rows *rows);
  * *why, a constant, says so. Only STATUS_END follows that. */
 MUST_USE enum status csv_rows_next(struct csv_rows *rows, struct csv_row *row, const char **why);
 
-/* Once a row has been taken: whether the first rows have a separator, so that the table has several columns. */
-bool csv_rows_have_columns(const struct csv_rows *rows);
-/* Whether csv_rows_end has been called. */
-bool csv_rows_have_ended(const struct csv_rows *rows);
+/* The number of rows that were skipped although they have separators, and the line of the first. */
+int64_t csv_rows_count_empty(const struct csv_rows *rows, int64_t *first_line);
 
+/* Whether the text has a blank after nearly every separator. */
+bool csv_is_padded(struct bytes text, char separator);
 /* `cell` without the blanks around it. */
 struct string csv_trim(struct string cell);
 

@@ -11,10 +11,8 @@
 #include "common/schema/codec/json_scan.h"
 
 #include <inttypes.h>
-#include <strings.h>
 
 #define VERBS "sSRkKhtpoTx"
-#define EXCEL_DIGITS_MAX 15
 
 /* Adds a character of plain text, to the last step if that is text too. */
 static void add_text(struct format *format, char *to, char c)
@@ -298,74 +296,27 @@ void format_print_json(const struct placed_record *placed, struct buffer *out)
     buffer_append(out, "\n", 1);
 }
 
-/* Whether Excel would drop leading zeros or round the last digits. */
-static bool has_fragile_digits(const struct csv_form *form, struct bytes text)
-{
-    if (!form->excel || text.size < 2) {
-        return false;
-    }
-    const size_t sign = text.data[0] == '-' ? 1 : 0;
-
-    for (size_t at = sign; at < text.size; at++) {
-        if (text.data[at] < '0' || text.data[at] > '9') {
-            return false;
-        }
-    }
-    return text.data[0] == '0' || text.size - sign > EXCEL_DIGITS_MAX;
-}
-
-/* Whether the word may be part of a number, date or time. A month may be cut to three letters. */
-static bool is_numeric_word(const uint8_t *word, size_t size)
-{
-    static const char *const names[] = {"am",   "pm",   "january", "february",  "march",   "april",    "may",
-                                        "june", "july", "august",  "september", "october", "november", "december", "e"};
-
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        if ((size >= 3 || size == strlen(names[i])) && strncasecmp(names[i], (const char *)word, size) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whether Excel may take text such as 1E5, 1-2 or MAR1 for a number, date or time. A plain decimal and an ISO date keep
- * their meaning, and stay usable in formulas. */
-static bool is_misread(const struct csv_form *form, struct bytes text)
-{
-    size_t digits = 0;
-
-    for (size_t at = 0, word = 0; form->excel && at <= text.size; at++) {
-        const bool digit = at < text.size && text.data[at] >= '0' && text.data[at] <= '9';
-
-        if (digit || at == text.size || strchr(" .,:/%$()+-", text.data[at]) != NULL) {
-            if (at > word && !is_numeric_word(text.data + word, at - word)) {
-                return false;
-            }
-            digits += digit;
-            word = at + 1;
-        }
-    }
-    const bool decimal = digits >= 2 && digits + 1 == text.size &&
-                         memchr(text.data + 1, form->decimal_comma ? ',' : '.', text.size - 2) != NULL;
-    const bool date = digits == 8 && text.size == 10 && text.data[4] == '-' && text.data[7] == '-';
-
-    return digits > 0 && digits < text.size && !decimal && !date;
-}
-
 static const char *separator_of(const struct csv_form *form)
 {
     return form->decimal_comma ? ";" : ",";
 }
 
+/* Also for what a reader could take for another separator, or for padding. */
 static bool needs_quotes(const struct csv_form *form, struct bytes text)
 {
-    static const bool special[256] = {['"'] = true, [','] = true, [';'] = true, ['\r'] = true, ['\n'] = true};
-    bool needed = !form->only_fields || text.size == 0;
+    static const bool special[256] = {['"'] = true, [','] = true, [';'] = true, ['|'] = true};
+    bool needed = !form->only_fields || text.size == 0 || text.data[0] == ' ' || text.data[text.size - 1] == ' ';
 
     for (size_t at = 0; at < text.size && !needed; at++) {
-        needed = special[text.data[at]];
+        needed = special[text.data[at]] || text.data[at] < ' ';
     }
     return needed;
+}
+
+static bool needs_apostrophe(const struct csv_form *form, struct bytes text)
+{
+    return cell_resembles_formula(text) || (form->excel && cell_is_changed_by_excel(text, form->decimal_comma)) ||
+           (form->only_fields && cell_has_guard(text));
 }
 
 void format_print_csv_text(const struct csv_form *form, struct bytes bytes, struct buffer *out)
@@ -377,8 +328,8 @@ void format_print_csv_text(const struct csv_form *form, struct bytes bytes, stru
     const size_t quotes = needs_quotes(form, bytes) ? 1 : 0;
 
     json_append_raw(out, (struct string){"\"", quotes});
-    if (utf8_is_plain_text(bytes)) {
-        if (cell_resembles_formula(bytes) || has_fragile_digits(form, bytes) || is_misread(form, bytes)) {
+    if (utf8_is_plain_text(bytes) || (form->keeps_controls && utf8_valid(bytes))) {
+        if (needs_apostrophe(form, bytes)) {
             json_append_char(out, '\'');
         }
         for (const uint8_t *quote; quotes > 0 && (quote = memchr(bytes.data, '"', bytes.size)) != NULL;) {
@@ -408,7 +359,7 @@ void format_print_csv_field(const struct csv_form *form, struct string json, str
 
         format_print_csv_text(form, bytes_of_string(text), out);
         buffer_deinit(&scratch);
-    } else if (exact_number_read(json, &number) && !has_fragile_digits(form, bytes_of_string(json))) {
+    } else if (exact_number_read(json, &number) && !(form->excel && cell_has_fragile_digits(bytes_of_string(json)))) {
         json_append_char(out, *separator_of(form));
         for (size_t i = 0; i < json.size; i++) {
             json_append_char(out, json.data[i] == '.' && form->decimal_comma ? ',' : json.data[i]);
@@ -418,12 +369,35 @@ void format_print_csv_field(const struct csv_form *form, struct string json, str
     }
 }
 
+void format_print_csv_cell(const struct csv_form *form, struct string name, struct string json, struct buffer *out)
+{
+    const size_t start = out->size + 1;
+
+    format_print_csv_field(form, json, out);
+    /* Without quotes, a row of such cells would be skipped as a repeated header. */
+    if (form->only_fields && name.size > 0 &&
+        string_equal((struct string){(const char *)out->data + start, out->size - start}, name)) {
+        out->size = start;
+        buffer_append_format(out, "\"%.*s\"", STRING_ARGS(name));
+    }
+}
+
 void format_end_csv_row(size_t start, struct buffer *out)
 {
-    out->size--;
-    memmove(out->data + start, out->data + start + 1, out->size - start);
-    /* Readers skip an empty line. */
-    json_append_raw(out, out->size == start ? STRING("\"\"\r\n") : STRING("\r\n"));
+    size_t separators = 0;
+
+    while (start + separators < out->size && out->data[start + separators] == out->data[start]) {
+        separators++;
+    }
+    /* Readers skip a row without text, so its first cell gets quotes. */
+    if (start + separators == out->size) {
+        json_append_char(out, (char)out->data[start]);
+        memcpy(out->data + start, "\"\"", 2);
+    } else {
+        out->size--;
+        memmove(out->data + start, out->data + start + 1, out->size - start);
+    }
+    json_append_raw(out, STRING("\r\n"));
 }
 
 static void print_column_cells(struct csv_form *form, const struct placed_record *placed, struct buffer *out)
@@ -432,7 +406,7 @@ static void print_column_cells(struct csv_form *form, const struct placed_record
         const struct string cell = columns_cell(&form->columns, i, placed->record, placed->decoded);
 
         form->found[i] = form->found[i] || cell.data != NULL;
-        format_print_csv_field(form, cell, out);
+        format_print_csv_cell(form, form->columns.names[i], cell, out);
     }
 }
 

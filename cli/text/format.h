@@ -61,6 +61,7 @@ struct csv_form {
     bool excel;             /* a byte-order mark, and an apostrophe before digits that a number would not keep */
     bool decimal_comma;     /* in the columns' numbers, with semicolons between the cells */
     bool only_fields;       /* `columns` are the only ones, and a cell has quotes only if it needs them */
+    bool keeps_controls;    /* text with control characters is not treated as binary data */
     bool found[FILTER_COMPARISONS_MAX]; /* for each column: a printed record had its field */
 };
 
@@ -68,10 +69,12 @@ void format_print_csv_heading(const struct csv_form *form, struct buffer *out);
 /* One row of RFC 4180. Null is an empty cell, and binary data is "base64:...". An apostrophe precedes text that a
  * spreadsheet would take for a formula. */
 void format_print_csv(struct csv_form *form, const struct placed_record *placed, struct buffer *out);
-/* For other tables in the same form. These two append a separator and a cell, which is text or JSON, and may be null.
- * The third ends a row of at least one such cell that begins at out->data[start], and removes its first separator. */
+/* For other tables in the same form. These three append a separator and a cell, which may be null: text, JSON, or
+ * JSON in the column `name`. The last ends a row of at least one such cell that begins at out->data[start], and removes
+ * its first separator. */
 void format_print_csv_text(const struct csv_form *form, struct bytes bytes, struct buffer *out);
 void format_print_csv_field(const struct csv_form *form, struct string json, struct buffer *out);
+void format_print_csv_cell(const struct csv_form *form, struct string name, struct string json, struct buffer *out);
 void format_end_csv_row(size_t start, struct buffer *out);
 
 #endif

@@ -46,6 +46,16 @@ void key_fields_punctuate(const struct key_fields *key, size_t index, struct buf
     }
 }
 
+void key_fields_drop_zero_fraction(struct buffer *out)
+{
+    size_t size = out->size;
+
+    while (size > 0 && out->data[size - 1] == '0') {
+        size--;
+    }
+    out->size = size > 0 && out->data[size - 1] == '.' ? size - 1 : out->size;
+}
+
 /* A member whose name has the dots takes precedence over a nested one. NULL if there is none. */
 static const struct json_value *find_path(const struct json_value *object, struct string path)
 {
@@ -71,6 +81,10 @@ enum status key_fields_read_json(const struct key_fields *key, struct string tex
     struct json_value *object = NULL;
     size_t error_at = 0;
 
+    if (text.size > 0 && text.data[0] == '[') {
+        return schema_fail(problem, STATUS_INVALID,
+                           "--key-field needs a JSON object on each line, not an array; " JSON_ARRAY_ADVICE);
+    }
     if (json_read(text, scratch, &object, &error_at) != STATUS_OK || object->kind != JSON_OBJECT) {
         return schema_fail(problem, STATUS_INVALID,
                            "--key-field needs a JSON object on each line; for a table, add --csv");
@@ -87,6 +101,9 @@ enum status key_fields_read_json(const struct key_fields *key, struct string tex
             json_append_raw(out, value->text);
         } else if (!json_append_value(out, value)) {
             return schema_fail(problem, STATUS_INVALID, "the key is not UTF-8");
+        }
+        if (value->kind == JSON_NUMBER) {
+            key_fields_drop_zero_fraction(out);
         }
     }
     key_fields_punctuate(key, key->count, out);

@@ -93,7 +93,7 @@ static bool has_binary_value(const struct produce_input *input, struct bytes lin
 void produce_input_add(struct produce_input *input, struct bytes bytes)
 {
     if (input->table != NULL) {
-        csv_rows_add(csv_records_rows(input->table), bytes);
+        csv_records_add(input->table, bytes);
         return;
     }
     if (input->at >= COMPACT_MIN) {
@@ -109,7 +109,7 @@ void produce_input_end(struct produce_input *input)
 {
     input->ended = true;
     if (input->table != NULL) {
-        csv_rows_end(csv_records_rows(input->table));
+        csv_records_end(input->table);
     }
     if (is_lines(input) && input->number == 0 && input->text.size > 0 &&
         memchr(input->text.data, '\n', input->text.size) == NULL &&
@@ -260,7 +260,6 @@ static enum status next_table_record(struct produce_input *input, struct produce
         record->draft.key = row.key.data != NULL ? row.key : input->options.key;
         record->draft.value = row.value;
         record->zone_assumed = row.zone_assumed;
-        record->title_line = row.title_line;
         input->number = row.line;
         input->stopped = row.last;
         *why = input->problem.text;
@@ -276,7 +275,10 @@ static enum status read_piece(struct produce_input *input, struct bytes piece, s
     if (!input->options.json) {
         plain_record(input, piece, record);
     }
-    if (!input->fits && is_lines(input) &&
+    /* The advice for an array is that of take_key_fields. */
+    const bool keyed_array = input->options.key_fields != NULL && piece.size > 0 && piece.data[0] == '[';
+
+    if (!input->fits && is_lines(input) && !keyed_array &&
         opens_json(input->options.json ? piece : record->draft.value, &input->arena)) {
         *why = "the JSON does not end on this line; send the input as one record with --whole, or put each record on "
                "one line, as jq -c does";

@@ -65,8 +65,7 @@ struct produce_record {
     int32_t partition; /* or PRODUCE_PARTITION_ANY */
     struct string ignored[PRODUCE_IGNORED_MAX]; /* the first names of JSON members that are not in the record */
     size_t ignored_count;
-    bool zone_assumed;  /* a time in it was written without a zone */
-    int64_t title_line; /* as in struct csv_record */
+    bool zone_assumed; /* a time in it was written without a zone */
 };
 
 void produce_input_init(struct produce_input *input, const struct produce_input_options *options);

@@ -46,6 +46,12 @@ void producer_widen_batches(struct producer *producer, size_t bytes)
     producer->batch_reach = reach > producer->batch_limit ? reach : producer->batch_limit;
 }
 
+void producer_narrow_batches(struct producer *producer, size_t bytes)
+{
+    producer->batch_limit = bytes < producer->batch_limit ? bytes : producer->batch_limit;
+    producer->batch_reach = bytes < producer->batch_reach ? bytes : producer->batch_reach;
+}
+
 /* The size at which a batch with so many records is closed. */
 static size_t limit_for(const struct producer *producer, int32_t records)
 {

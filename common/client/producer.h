@@ -95,6 +95,8 @@ void producer_deinit(struct producer *producer);
 /* Lets batches of large records exceed batch.size, up to `bytes`, which the topic must accept. Each batch costs a
  * request and a sync, which a single large record would otherwise pay alone. */
 void producer_widen_batches(struct producer *producer, size_t bytes);
+/* Closes later batches at `bytes` if that is less than their present limit. A larger record gets a batch of its own. */
+void producer_narrow_batches(struct producer *producer, size_t bytes);
 /* Topics only grow; leaders start unknown. */
 void producer_set_partition_count(struct producer *producer, int32_t count);
 /* PRODUCER_LEADER_NONE: nobody leads, its batches wait. */

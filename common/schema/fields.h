@@ -21,6 +21,8 @@ struct schema_field {
     enum schema_field_kind kind;
     bool nullable;
     bool omissible; /* it has no value if it is left out, although it cannot be null */
+    bool whole;     /* its numbers are integers */
+    unsigned kinds; /* for SCHEMA_FIELD_ANY: a bit for each kind that fits; 0 if they are not known */
 };
 
 struct schema_fields {

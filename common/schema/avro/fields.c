@@ -27,15 +27,21 @@ static void append_field(struct string name, const struct avro_type *type, struc
 {
     const struct avro_member only = {.type = type};
     const struct avro_member *branches = type->kind == AVRO_UNION ? type->members : &only;
-    struct schema_field field = {.name = name};
+    struct schema_field field = {.name = name, .whole = true};
     size_t kinds = 0;
 
     for (uint32_t i = 0; i < (type->kind == AVRO_UNION ? type->member_count : 1); i++) {
-        if (branches[i].type->kind == AVRO_NULL) {
+        const enum avro_kind stored = branches[i].type->kind;
+
+        if (stored == AVRO_NULL) {
             field.nullable = true;
-        } else {
-            field.kind = kinds++ == 0 ? field_kind_of(branches[i].type) : SCHEMA_FIELD_ANY;
+            continue;
         }
+        const enum schema_field_kind kind = field_kind_of(branches[i].type);
+
+        field.kind = kinds++ == 0 ? kind : SCHEMA_FIELD_ANY;
+        field.kinds |= 1U << kind | (branches[i].wrap != AVRO_WRAP_NEVER ? 1U << SCHEMA_FIELD_NESTED : 0);
+        field.whole = field.whole && (kind != SCHEMA_FIELD_NUMBER || stored == AVRO_INT || stored == AVRO_LONG);
     }
     buffer_append(out, &field, sizeof(field));
 }

@@ -492,6 +492,8 @@ static enum status json_schema_encode(void *parsed, const struct message_indexes
 struct named_types {
     struct schema_field field;
     size_t count; /* of different ones, other than null */
+    enum schema_field_kind format; /* of its strings, if they are dates or times; else SCHEMA_FIELD_ANY */
+    bool fractional;
 };
 
 static void add_type(struct named_types *types, struct string name)
@@ -504,7 +506,12 @@ static void add_type(struct named_types *types, struct string name)
 
     if (string_is(name, "null")) {
         types->field.nullable = true;
-    } else if (types->count == 0 || types->field.kind != kind) {
+        return;
+    }
+    types->field.kinds |= 1U << kind;
+    types->fractional = types->fractional || string_is(name, "number");
+    types->field.whole = !types->fractional;
+    if (types->count == 0 || types->field.kind != kind) {
         types->field.kind = types->count++ == 0 ? kind : SCHEMA_FIELD_ANY;
     }
 }
@@ -540,7 +547,14 @@ static void visit_parts(struct schema_check *check, const struct json_value *sch
 static void visit_type(struct schema_check *check, const struct json_value *schema, void *context)
 {
     const struct json_value *type = member_of(check, schema, STRING("type"));
+    const struct json_value *format = member_of(check, schema, STRING("format"));
+    struct named_types *types = context;
 
+    if (format != NULL && format->kind == JSON_STRING) {
+        types->format = string_is(format->text, "date")        ? SCHEMA_FIELD_DATE
+                        : string_is(format->text, "date-time") ? SCHEMA_FIELD_INSTANT
+                                                               : SCHEMA_FIELD_ANY;
+    }
     if (type != NULL && type->kind == JSON_STRING) {
         add_type(context, type->text);
     }
@@ -561,6 +575,9 @@ static void visit_properties(struct schema_check *check, const struct json_value
         struct named_types types = {.field = {.name = property->name, .omissible = true}};
 
         visit_parts(check, property, visit_type, &types);
+        if (types.field.kind == SCHEMA_FIELD_STRING && types.format != SCHEMA_FIELD_ANY) {
+            types.field.kind = types.format;
+        }
         for (const struct json_value *name = elements_of(required); name != NULL && --check->steps >= 0;
              name = name->next) {
             types.field.omissible = types.field.omissible && !string_equal(name->text, property->name);

@@ -234,6 +234,12 @@ static enum schema_field_kind protobuf_field_kind(const struct protobuf_field *f
                                                                            : SCHEMA_FIELD_NUMBER;
 }
 
+static bool protobuf_field_is_whole(const struct protobuf_field *field)
+{
+    field = field->message != NULL && field->message->form == PROTOBUF_FORM_WRAPPER ? field->message->fields : field;
+    return field->message == NULL && field->type != PROTOBUF_DOUBLE && field->type != PROTOBUF_FLOAT;
+}
+
 static void list_message_fields(void *parsed, const struct message_indexes *indexes, struct buffer *out)
 {
     const struct protobuf_message *message = message_at(parsed, indexes);
@@ -241,7 +247,8 @@ static void list_message_fields(void *parsed, const struct message_indexes *inde
     for (size_t i = 0; message != NULL && i < message->field_count; i++) {
         const struct protobuf_field *field = &message->fields[i];
         const struct schema_field listed = {field->name, protobuf_field_kind(field),
-                                            .omissible = field->label != PROTOBUF_REQUIRED};
+                                            .omissible = field->label != PROTOBUF_REQUIRED,
+                                            .whole = protobuf_field_is_whole(field)};
 
         buffer_append(out, &listed, sizeof(listed));
     }
