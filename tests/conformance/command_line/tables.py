@@ -91,10 +91,92 @@ def no_field_is_left_out(site):
                          ['', '', 'text', ''], ['', '', '', 'a']],
            rows_of(site.run('consume', 'mixed', '--fields', '--quiet')))
     site.says(2, 'needs --columns', 'consume', 'mixed', '--fields', '--group', 'readers')
-    site.run('produce', 'json', input='{"item_id": 8}')
+    site.run('produce', 'json', '--plain-values', input='{"item_id": 8}')
     site.says(0, 'json-0@2 has no schema id', 'consume', 'json', '--decode', '--exit')
     site.run('produce', 'json', '--whole', input='\0\0\0\0\x7fno such schema')
     site.says(1, 'lacks the fields of 1', 'consume', 'json', '--fields')
+
+
+def record(*fields):
+    return {'type': 'record', 'name': 'Row', 'fields': [{'name': name, 'type': kind} for name, kind in fields]}
+
+
+def create(site, topic, **schemas):
+    site.run('topic', 'create', topic, '-p', '1')
+    for part, schema in schemas.items():
+        suffix = 'json' if schema['type'] == 'object' else 'avsc'
+        site.run('schema', 'add', f'{topic}-{part}', site.file('schema.' + suffix, schema))
+
+
+def an_export_loads_again(site):
+    schema = record(('id', 'string'), ('n', ['null', 'string', 'long']))
+    values = [{'id': key, 'n': n} for key, n in (
+        ('007', 7), ('1E5', 'true'), ("'007", '{"a":1}'), ('bell\a', 'null'), ('id', 'n'), ('a|b', ''), ('', None),
+        (' ', None))]
+    lines = [json.dumps(value) + '\n' for value in values]
+    for topic, schemas in (('keyless', {}), ('keyed', {}), ('typed', {'key': record(('id', 'string'))})):
+        keyed = () if topic == 'keyless' else ('--key-field', 'id')
+        create(site, topic, value=schema, **schemas)
+        site.run('produce', topic, '--encode', *keyed, input=''.join(lines[:-2] if keyed else lines))
+        if keyed:
+            site.run('produce', topic, '-K|', '-Z', *(('--key-subject', 'typed-key') if schemas else ()),
+                     input='{"id":"007"}|' if schemas else '007|')
+        for number, form in enumerate(((), ('--excel',))):
+            create(site, f'{topic}-{number}', value=schema, **schemas)
+            site.run('produce', f'{topic}-{number}', '--csv', '--encode', *keyed,
+                     input=site.run('consume', topic, '--fields', *form, '--quiet'))
+            expect(f'the records of {topic} {form}', *(site.run('consume', each, '--decode', '-ZK|', '--exit', '-q')
+                                                       for each in (topic, f'{topic}-{number}')))
+
+
+def a_cell_must_fit_its_type(site):
+    create(site, 'counts', value=record(('n', 'int'), ('x', 'double')))
+    site.says(1, 'thousands separator', 'produce', 'counts', '--csv', '--encode', given='n,x\n12.000,1\n')
+    site.run('produce', 'counts', '--csv', '--encode', input='n,x\n12.0,1.500\n1,inf\n')
+    expect('the numbers', [{'n': 12, 'x': 1.5}, {'n': 1, 'x': 'Infinity'}],
+           [row['payload'] for row in site.records('counts', '--decode')])
+    create(site, 'days', value={'type': 'object', 'properties': {
+        'day': {'type': 'string', 'format': 'date'}, 'at': {'type': 'string', 'format': 'date-time'}}})
+    site.says(1, 'is not a date', 'produce', 'days', '--csv', '--encode', given='day\n46082\n')
+    site.says(1, 'is not a time', 'produce', 'days', '--csv', '--encode', given='at\n46082\n')
+    site.run('produce', 'days', '--csv', '--encode', input='day,at\n2026-03-01,2026-03-01T09:00:00+01:00\n')
+    expect('the times', [{'day': '2026-03-01', 'at': '2026-03-01T09:00:00+01:00'}],
+           [row['payload'] for row in site.records('days', '--decode')])
+
+
+def plain_json_is_kept_out_of_a_topic_with_a_schema(site):
+    create(site, 'avro', value=record(('n', 'int')))
+    site.says(1, 'add --encode', 'produce', 'avro', '--csv', given='n\n1\n')
+    site.run('produce', 'avro', '--encode', input='{"n": 1}')
+    site.says(1, 'add --encode', 'produce', 'avro', '--csv', given='n\n1\n')
+    site.says(1, 'add --encode', 'produce', 'avro', given='{"n": 2}\n{"n": 3}\n')
+    expect('the records', 1, site.count('avro'))
+    site.run('produce', 'avro', '--plain-values', input='{"n": 2}')
+
+
+def the_settings_of_the_topic_are_checked_first(site):
+    rows = 'id,text\n' + ''.join(f'{n},{"x" * (5000 if n == 3000 else 20)}\n' for n in range(6000))
+    site.run('topic', 'create', 'small', '-c', 'max.message.bytes=2000', '-c', 'cleanup.policy=compact')
+    site.says(1, "name the key's column with --key-field", 'produce', 'small', '--csv', given=rows)
+    site.says(1, "line 3002: the record is larger than the topic's", 'produce', 'small', '--csv', '--key-field', 'id',
+              given=rows)
+    expect('the records', 0, site.count('small'))
+    site.says(0, '6000 records delivered', 'produce', 'small', '--csv', '--key-field', 'id', '-z', 'zstd', given=rows)
+
+
+def a_search_tells_what_it_could_not_compare(site):
+    create(site, 'totals')
+    site.run('produce', 'totals', '--csv', input='id,total\n1,80\n2,120\n3,\n4,"1,200.50"\n')
+    errors = site.says(0, '2 of the records that were left out', 'consume', 'totals', '--where', 'total > 100',
+                       '--exit').stderr
+    expect_in('the advice', 'only if it is written like 1234.5', errors)
+    site.write('totals', *({'key': {'base64': key}, 'value': 'x'} for key in ('AAAAAAAAABE=', 'AAAAEQ==', 'AAAAEg==')))
+    expect('integer keys', 2, len(site.records('totals', '--key', '17')))
+    create(site, 'ids', key=record(('id', 'int')), value=record(('id', 'int')))
+    site.run('produce', 'ids', '--encode', '--key-field', 'id', input='{"id": 17}')
+    site.says(1, 'add --decode', 'consume', 'ids', '--contains', '17', '--exit')
+    site.says(1, "--where 'key.id = 17'", 'consume', 'ids', '--key', '17', '--decode', '--exit')
+    expect('a whole key', 1, len(site.records('ids', '--key', '{"id": 17}', '--decode')))
 
 
 @contextlib.contextmanager
@@ -131,4 +213,6 @@ def long_work_shows_its_progress(site):
 
 
 STEPS = (a_table_comes_out_as_it_went_in, a_bad_row_sends_nothing, every_format_gives_the_types, no_field_is_left_out,
+         an_export_loads_again, a_cell_must_fit_its_type, plain_json_is_kept_out_of_a_topic_with_a_schema,
+         the_settings_of_the_topic_are_checked_first, a_search_tells_what_it_could_not_compare,
          long_work_shows_its_progress)
