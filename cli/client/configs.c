@@ -40,6 +40,13 @@ static struct named_resource altered_topic(const struct incremental_alter_config
                                                      : (struct named_resource){0};
 }
 
+bool configs_has_policy(const struct describe_configs_response_results *result, const char *policy)
+{
+    const struct string list = configs_value(result, "cleanup.policy");
+
+    return list.size > 0 && memmem(list.data, list.size, policy, strlen(policy)) != NULL;
+}
+
 bool configs_alter(struct server *server, const char *what,
                    struct incremental_alter_configs_request_resources *resource, bool validate_only)
 {

@@ -27,6 +27,8 @@ const struct describe_configs_response_results *configs_describe(struct server *
 struct string configs_value(const struct describe_configs_response_results *result, const char *key);
 /* The same as a number; 0 if there is none. */
 int64_t configs_number(const struct describe_configs_response_results *result, const char *key);
+/* Whether cleanup.policy includes `policy`, which is "compact" or "delete". */
+bool configs_has_policy(const struct describe_configs_response_results *result, const char *policy);
 /* Changes the settings of one resource. False after an error line "cannot WHAT: ...". */
 bool configs_alter(struct server *server, const char *what,
                    struct incremental_alter_configs_request_resources *resource, bool validate_only);

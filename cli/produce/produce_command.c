@@ -101,9 +101,10 @@ static void add_record(struct run *run, const struct produce_record *record)
         }
         return;
     }
-    const int32_t partition = key_placement_choose(&run->key_placement, produce, draft.key, named);
+    const int32_t partition = key_placement_choose(&run->key_placement, produce, &draft, named);
 
-    if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
+    if (partition >= 0 &&
+        producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
         if (produce_count_error(produce)) {
             cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
                       "max.request.size (%zu)",

@@ -18,12 +18,17 @@
 #define SAMPLE_OFFSETS 64
 #define SAMPLE_KEYS_MAX 512
 #define SAMPLE_FETCH_BYTES 65536
-/* A fetch returns at least one whole batch, which counts against the user's quota. None begins after this much. */
+/* A fetch returns at least one whole batch, which counts against the user's quota. After this much, one begins only if
+ * the keys have not decided yet. */
 #define SAMPLE_BYTES (256U << 10U)
 #define SAMPLE_BATCH_BYTES_MAX (8U << 20U)
 #define SAMPLE_TIMEOUT_MS 2000
+#define OLDER_FETCH_BYTES (256 << 10)
+#define OLDER_BYTES (16U << 20U)
 /* Fewer keys often fit a hash by chance. */
 #define SAMPLE_KEYS_FOR_HASH 3
+/* So many hardly ever do, even in two partitions. */
+#define SAMPLE_KEYS_FOR_PROOF 16
 #define KEY_FORM_TEXT_SIZE 40
 
 enum key_kind { KEY_TEXT, KEY_JSON_STRING, KEY_JSON_OBJECT, KEY_INT32, KEY_INT64, KEY_BINARY, KEY_FRAMED };
@@ -50,7 +55,8 @@ struct recent_keys {
     int32_t reading; /* the partition */
     size_t fetched_bytes;
     bool saw_tombstone;
-    bool stopped; /* by a fetch that failed or was throttled */
+    bool stopped; /* by a request that failed or was throttled */
+    bool whole;   /* the sample has every key of the topic */
 };
 
 /* A hash of the blanks and quotes outside of strings. Writers of the same JSON key differ in these. */
@@ -162,29 +168,29 @@ static enum consumer_verdict sample_record(void *context, const struct batch_hea
     return CONSUMER_MORE;
 }
 
-/* False if further fetches would repeat a failure, or wait for the quota. */
-static bool sample_partition(struct recent_keys *keys, const struct kafka_runner *runner,
-                             const struct partition_offsets *row, int64_t offset)
+/* Fetches from row->start, and advances that. Sets `stopped` if further fetches would repeat a failure, or wait for the
+ * quota. Only a `patient` fetch is retried, and has the runner's timeout. */
+static void sample_partition(struct recent_keys *keys, const struct kafka_runner *runner, struct partition_offsets *row,
+                             bool patient)
 {
     const struct consumer_limits limits = {.offset_stop = row->end, .records_max = SAMPLE_BATCH_BYTES_MAX};
-    struct kafka_position from = {.topic = row->topic, .partition = row->partition, .offset = offset};
+    const struct kafka_position from = {.topic = row->topic, .partition = row->partition, .offset = row->start};
+    const struct kafka_fetch_options patiently = {
+        .bytes = OLDER_FETCH_BYTES, .min_bytes = 1, .wait_ms = SAMPLE_TIMEOUT_MS / 4, .retry = KAFKA_RETRY_RETRIABLE};
     struct consumer consumer;
     struct kafka_fetch fetch;
 
     keys->reading = row->partition;
     consumer_init(&consumer);
-    kafka_fetch_init(&fetch, from, (struct kafka_fetch_options){.bytes = SAMPLE_FETCH_BYTES});
-    fetch.call.timeout_ms = SAMPLE_TIMEOUT_MS;
+    kafka_fetch_init(&fetch, from, patient ? patiently : (struct kafka_fetch_options){.bytes = SAMPLE_FETCH_BYTES});
+    fetch.call.timeout_ms = patient ? 0 : SAMPLE_TIMEOUT_MS;
     runner->call(runner->context, &fetch.call, 1);
-    const bool more = kafka_fetch_finish(&fetch) == ERROR_NONE &&
-                      consumer_read(&consumer, fetch.records, &limits, &from.offset, sample_record, keys) ==
-                          STATUS_OK &&
-                      fetch.call.throttle_ms == 0;
-
+    keys->stopped = kafka_fetch_finish(&fetch) != ERROR_NONE ||
+                    consumer_read(&consumer, fetch.records, &limits, &row->start, sample_record, keys) != STATUS_OK ||
+                    fetch.call.throttle_ms > 0;
     keys->fetched_bytes += fetch.records.size;
     kafka_fetch_deinit(&fetch);
     consumer_deinit(&consumer);
-    return more;
 }
 
 /* Four fifths, so that a few stray records do not hide the rule. */
@@ -208,40 +214,155 @@ static const struct key_form *usual_key_form(const struct recent_keys *keys)
     return NULL;
 }
 
-struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct string topic, int32_t partition_count)
+bool recent_keys_allow(const struct recent_keys *keys, enum partitioner hash)
 {
-    const struct offsets_options options = {.start = true, .end = true, .timeout_ms = SAMPLE_TIMEOUT_MS};
-    const size_t count = partition_count < SAMPLE_CANDIDATES ? (size_t)partition_count : SAMPLE_CANDIDATES;
-    struct partition_offsets *rows = memory_alloc_zero(count, sizeof(*rows));
-    struct recent_keys *keys = memory_alloc_zero(1, sizeof(*keys));
+    return is_most_of_sample(keys, keys->fits[hash]);
+}
 
-    keys->partition_count = partition_count;
+static enum partitioner best_partitioner(const struct recent_keys *keys)
+{
+    enum partitioner best = 0;
+
+    for (enum partitioner each = 1; each < PARTITIONER_HASHES; each++) {
+        best = keys->fits[each] > keys->fits[best] ? each : best;
+    }
+    return best;
+}
+
+/* Whether enough keys follow one hash, and no other. */
+static bool is_decided(const struct recent_keys *keys)
+{
+    size_t candidates = 0;
+
+    for (enum partitioner each = 0; each < PARTITIONER_HASHES; each++) {
+        candidates += recent_keys_allow(keys, each);
+    }
+    return keys->count >= SAMPLE_KEYS_FOR_HASH && candidates == 1;
+}
+
+/* The start and end offsets of the first `count` partitions, for memory_free. */
+static struct partition_offsets *find_ranges(const struct kafka_runner *runner, struct string topic, size_t count,
+                                             struct offsets_options options)
+{
+    struct partition_offsets *rows = memory_alloc_zero(count, sizeof(*rows));
+
     for (size_t i = 0; i < count; i++) {
         rows[i] = (struct partition_offsets){.topic = topic, .partition = (int32_t)i};
     }
+    options.start = options.end = true;
     runner->offsets(runner->context, options, rows, count);
-    for (size_t i = 0, left = SAMPLE_PARTITIONS; i < count && left > 0 && keys->fetched_bytes < SAMPLE_BYTES; i++) {
-        if (rows[i].start >= 0 && rows[i].end > rows[i].start) {
-            const int64_t tail = int64_max(rows[i].start, rows[i].end - SAMPLE_OFFSETS);
-            const size_t before = keys->count;
-            bool more = sample_partition(keys, runner, &rows[i], tail);
+    return rows;
+}
 
-            /* After many deletions, only older records show where keys belong. */
-            if (more && keys->saw_tombstone && keys->count == before && tail > rows[i].start) {
-                more = sample_partition(keys, runner, &rows[i], rows[i].start);
-            }
-            keys->stopped = !more;
-            left = more ? left - 1 : 0;
+static bool has_unread(const struct partition_offsets *row)
+{
+    return row->start >= 0 && row->start < row->end;
+}
+
+/* For a sample that has read every partition from its beginning. */
+static bool is_all_read(const struct recent_keys *keys, const struct partition_offsets *rows, size_t count)
+{
+    bool all = count == (size_t)keys->partition_count && keys->count < SAMPLE_KEYS_MAX;
+
+    for (size_t i = 0; i < count; i++) {
+        all = all && rows[i].start >= 0 && rows[i].end >= 0 && !has_unread(&rows[i]);
+    }
+    return all;
+}
+
+/* The first fetch of a partition. Returns whether it has left older records out. */
+static bool sample_tail(struct recent_keys *keys, const struct kafka_runner *runner, struct partition_offsets *row)
+{
+    struct partition_offsets older = *row;
+    const size_t before = keys->count;
+
+    older.end = row->start = int64_max(row->start, row->end - SAMPLE_OFFSETS);
+    sample_partition(keys, runner, row, false);
+    /* After many deletions, only older records show where keys belong. */
+    if (!keys->stopped && keys->saw_tombstone && keys->count == before && has_unread(&older)) {
+        sample_partition(keys, runner, &older, false);
+    }
+    return has_unread(&older);
+}
+
+struct recent_keys *recent_keys_read(const struct kafka_runner *runner, struct string topic, int32_t partition_count)
+{
+    const size_t count = partition_count < SAMPLE_CANDIDATES ? (size_t)partition_count : SAMPLE_CANDIDATES;
+    struct partition_offsets *rows =
+        find_ranges(runner, topic, count, (struct offsets_options){.timeout_ms = SAMPLE_TIMEOUT_MS});
+    struct recent_keys *keys = memory_alloc_zero(1, sizeof(*keys));
+    size_t tails[SAMPLE_PARTITIONS];
+    size_t tail_count = 0;
+    bool skipped = false;
+    bool gaining = false;
+
+    keys->partition_count = partition_count;
+    for (size_t i = 0; i < count && tail_count < SAMPLE_PARTITIONS; i++) {
+        if (has_unread(&rows[i])) {
+            tails[tail_count++] = i;
         }
     }
+    /* A fetch of large records brings only one key, so the partitions take turns for as long as new keys can decide. */
+    for (size_t turn = 0; turn < tail_count * SAMPLE_KEYS_FOR_PROOF && !keys->stopped; turn++) {
+        struct partition_offsets *row = &rows[tails[turn % tail_count]];
+        const bool open = gaining && partition_count > 1 && keys->count < SAMPLE_KEYS_FOR_PROOF && !is_decided(keys) &&
+                          recent_keys_allow(keys, best_partitioner(keys));
+        const size_t before = keys->count;
+
+        if (turn < tail_count && (open || keys->fetched_bytes < SAMPLE_BYTES)) {
+            skipped = sample_tail(keys, runner, row) || skipped;
+            gaining = keys->count > before;
+        } else if (open && has_unread(row)) {
+            sample_partition(keys, runner, row, false);
+            gaining = keys->count > before;
+        }
+    }
+    keys->whole = !skipped && is_all_read(keys, rows, count);
     keys->usual = usual_key_form(keys);
     memory_free(rows);
     return keys;
 }
 
+bool recent_keys_suffice(const struct recent_keys *keys)
+{
+    return keys->whole || keys->count == SAMPLE_KEYS_MAX || (keys->partition_count == 1 && keys->count > 0) ||
+           (keys->count >= SAMPLE_KEYS_FOR_PROOF && is_decided(keys));
+}
+
+void recent_keys_read_older(struct recent_keys *keys, const struct kafka_runner *runner, struct string topic,
+                            uint32_t patience_ms)
+{
+    if (recent_keys_suffice(keys)) {
+        return;
+    }
+    const size_t count = (size_t)keys->partition_count;
+    const size_t limit = keys->fetched_bytes + OLDER_BYTES;
+    struct partition_offsets *rows =
+        find_ranges(runner, topic, count, (struct offsets_options){.patience_ms = patience_ms});
+
+    keys->stopped = false;
+    for (size_t i = 0; i < count; i++) {
+        keys->stopped = keys->stopped || rows[i].error != ERROR_NONE;
+    }
+    /* It ends once a whole round has brought nothing. */
+    for (size_t i = 0, idle = 0; idle < count && !keys->stopped && keys->fetched_bytes < limit &&
+                                 !recent_keys_suffice(keys); i = (i + 1) % count) {
+        const int64_t before = rows[i].start;
+
+        if (has_unread(&rows[i])) {
+            sample_partition(keys, runner, &rows[i], true);
+        }
+        idle = rows[i].start > before ? 0 : idle + 1;
+        keys->stopped = keys->stopped || (idle == count && !is_all_read(keys, rows, count));
+    }
+    keys->whole = is_all_read(keys, rows, count);
+    keys->usual = usual_key_form(keys);
+    memory_free(rows);
+}
+
 bool recent_keys_are_unknown(const struct recent_keys *keys)
 {
-    return keys->stopped && keys->count == 0;
+    return keys->stopped && !recent_keys_suffice(keys) && !is_decided(keys);
 }
 
 bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key, char warning[KEY_WARNING_SIZE])
@@ -260,42 +381,54 @@ bool recent_keys_encoded_unlike(const struct recent_keys *keys, struct bytes key
     return true;
 }
 
-static enum partitioner best_partitioner(const struct recent_keys *keys)
-{
-    enum partitioner best = 0;
-
-    for (enum partitioner each = 1; each < PARTITIONER_HASHES; each++) {
-        best = keys->fits[each] > keys->fits[best] ? each : best;
-    }
-    return best;
-}
-
 static const char *followed_partitioner(const struct recent_keys *keys)
 {
     const enum partitioner best = best_partitioner(keys);
-    const bool followed = keys->count >= SAMPLE_KEYS_FOR_HASH && is_most_of_sample(keys, keys->fits[best]);
 
-    return followed ? PARTITIONER_NAMES[best] : NULL;
+    return keys->count >= SAMPLE_KEYS_FOR_HASH && recent_keys_allow(keys, best) ? PARTITIONER_NAMES[best] : NULL;
 }
 
 enum partitioner recent_keys_partitioner(const struct recent_keys *keys)
 {
-    if (keys->partition_count == 1 || (keys->count == 0 && !keys->stopped)) {
+    if (keys->count == 0 && !recent_keys_are_unknown(keys)) {
         return PARTITIONER_RANDOM;
     }
-    return keys->count > 0 && is_most_of_sample(keys, keys->fits[best_partitioner(keys)]) ? best_partitioner(keys)
-                                                                                         : PARTITIONERS;
+    return is_decided(keys) ? best_partitioner(keys) : PARTITIONERS;
 }
 
 int32_t recent_keys_place(const struct recent_keys *keys, struct bytes key, int32_t partition_count)
 {
-    if (followed_partitioner(keys) != NULL) {
-        return partitioner_place(best_partitioner(keys), key, partition_count);
-    }
-    const int32_t by_default = partitioner_place(PARTITIONER_MURMUR2_RANDOM, key, partition_count);
-    const int32_t seen = sample_find(keys, key_fingerprint(key), by_default);
+    const enum partitioner best = best_partitioner(keys);
+    const int32_t hashed =
+        partitioner_place(recent_keys_allow(keys, best) ? best : PARTITIONER_MURMUR2_RANDOM, key, partition_count);
+    const int32_t seen = is_decided(keys) ? -1 : sample_find(keys, key_fingerprint(key), hashed);
 
-    return seen >= 0 ? seen : by_default;
+    return seen >= 0 ? seen : hashed;
+}
+
+/* Whether the sample allows a hash, and all that it allows put the key into one partition. */
+static bool candidates_agree(const struct recent_keys *keys, struct bytes key)
+{
+    const enum partitioner best = best_partitioner(keys);
+    bool agree = recent_keys_allow(keys, best);
+
+    for (enum partitioner each = 0; each < PARTITIONER_HASHES; each++) {
+        agree = agree && (!recent_keys_allow(keys, each) || partitioner_place(each, key, keys->partition_count) ==
+                                                                partitioner_place(best, key, keys->partition_count));
+    }
+    return agree;
+}
+
+size_t recent_keys_partitions_of(const struct recent_keys *keys, struct bytes key)
+{
+    const uint64_t fingerprint = key_fingerprint(key);
+    const size_t first = sample_position(keys, fingerprint);
+    size_t end = first;
+
+    while (end < keys->count && keys->keys[end].fingerprint == fingerprint) {
+        end++;
+    }
+    return end - first;
 }
 
 bool recent_keys_placed_unlike(const struct recent_keys *keys, struct bytes key, int32_t partition, bool named,
@@ -319,6 +452,10 @@ bool recent_keys_placed_unlike(const struct recent_keys *keys, struct bytes key,
         (void)snprintf(warning, KEY_WARNING_SIZE,
                        "a key may miss its earlier records: the topic's recent keys follow no single known "
                        "partitioner, or it has gained partitions");
+    } else if (!named && keys->count > 0 && !keys->whole && !candidates_agree(keys, key)) {
+        (void)snprintf(warning, KEY_WARNING_SIZE,
+                       "a key may miss its earlier records: the topic's recent keys are too few to show their "
+                       "partitioner");
     } else {
         return false;
     }

@@ -49,7 +49,8 @@ def keys_join_their_earlier_records(records):
                                               for key in ('{"id":-12}', '{"id": 5}', '{"id":"5"}')])
     records.topic('bulky', *({'key': 'k', 'value': 'v' * 300000, 'partition': n} for n in range(4)), partitions=4)
     records.call('quota', 'set', 'client-id:slow', 'fetch=100B/s')  # must not hold up the record for an hour
-    expect('fetches of large batches', 1, errors('bulky', '-k', 'k', '--trace', '-Xclient.id=slow').count('Fetch'))
+    fetches = errors('bulky', '-k', 'k', '--trace', '-Xclient.id=slow').count('Fetch')
+    expect(f'{fetches} fetches of large batches that fit no partitioner are few', True, fetches <= 2)
 
     records.topic('custom', *({'key': key, 'value': 1, 'partition': 0} for key in KEYS), partitions=6)
     expect('a named partition warns', False, 'warning' in errors('custom', '-k', 'new', '-p', '1'))
