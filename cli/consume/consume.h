@@ -36,6 +36,7 @@ struct consume_partition {
     bool paused;         /* by the sink, which clears it: nothing more is fetched for now */
     bool done;           /* nothing more is wanted of it */
     bool followed;       /* its place came from the log, not from the user: the log may have left it behind since */
+    bool promised;       /* the records from `offset` on have existed during the read, so their deletion is a loss */
     bool lost;           /* the leader does not have `offset`; consume_find_lost comes next */
     bool needs_aborted;  /* only a read_committed fetch can tell whether its next record was aborted */
     bool caught_up;      /* the last fetch reached its end */
@@ -74,6 +75,7 @@ struct consume {
     bool until_end;  /* the command ends: at the partitions' present ends, unless `positions` has a stop */
     int64_t left;    /* records still wanted, INT64_MAX: all */
     int64_t printed;
+    int64_t deleted; /* promised offsets that the log no longer had */
     struct buffer out;
     bool woken;
     bool stale;

@@ -436,6 +436,11 @@ static void report_records(struct consume *consume)
                   consume->view.undecoded_values);
         consume->failed = true;
     }
+    if (consume->until_end && consume->deleted > 0) {
+        cli_error("the output is incomplete: %" PRId64 " offsets were deleted before they were read", consume->deleted);
+        cli_hint("repeat the command to get what is left; to keep records for longer, raise the topic's retention");
+        consume->failed = true;
+    }
     if (!consume->until_end || arguments_has(&consume->cli->arguments, "quiet") || consume->failed || consume->closed) {
         return;
     }

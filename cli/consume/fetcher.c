@@ -158,6 +158,8 @@ static void find_partition_again(struct consume *consume, struct consume_partiti
     } else if (partition->followed && start > partition->offset) {
         cli_note("offsets %" PRId64 " to %" PRId64 " of %.*s-%d were deleted before they were read", partition->offset,
                  start - 1, STRING_ARGS(consume->routes.topic), partition->index);
+        /* Before its first fetch, a read that began a moment later would have had the same result. */
+        consume->deleted += partition->promised ? start - partition->offset : 0;
         partition->offset = start;
         partition->done = partition->offset >= partition->offset_stop;
     } else {
@@ -251,6 +253,7 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
 
     partition->needs_aborted = partition->needs_aborted && !fetch->committed;
     partition->followed = true;
+    partition->promised = true;
     partition->code = ERROR_NONE;
     limits.aborted = fetch->committed ? kafka_fetch_aborted(answer, &limits.aborted_count) : NULL;
     fetch->current = partition;
