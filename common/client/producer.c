@@ -324,6 +324,9 @@ static bool partition_may_send(const struct producer *producer, const struct pro
     if (list_empty(&partition->queued) || partition->in_flight_count >= producer->options.in_flight_max) {
         return false;
     }
+    if (producer->options.first_batch_alone && partition->delivered == 0 && partition->in_flight_count > 0) {
+        return false;
+    }
     const struct producer_batch *first = batch_of(partition->queued.next);
 
     /* A batch that was refused goes alone: behind the others in flight it would be refused again, and without

@@ -31,6 +31,9 @@ struct producer_options {
     uint64_t delivery_ns;      /* delivery.timeout.ms */
     unsigned in_flight_max;    /* max.in.flight.requests.per.connection, also batches of a partition */
     bool idempotent;           /* enable.idempotence */
+    /* A leader accepts any sequence from a producer that it does not know. So if it refuses a partition's first batch,
+     * it stores those in flight after it. With this option there are none. */
+    bool first_batch_alone;
     enum compression compression;
     int compression_level;
     enum partitioner partitioner;

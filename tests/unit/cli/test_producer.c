@@ -191,6 +191,22 @@ static void no_more_than_five_batches_of_a_partition_are_in_flight(void **state)
     assert_int_equal(next(fixture)->sequence, 5);
 }
 
+static void a_first_batch_may_go_alone(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->producer.options.first_batch_alone = true;
+    for (int i = 0; i < 3; i++) {
+        add_large(fixture, 0);
+    }
+    struct producer_batch *first = next(fixture);
+
+    assert_null(next(fixture));
+    producer_acknowledged(&fixture->producer, first, 0);
+    assert_int_equal(next(fixture)->sequence, 1);
+    assert_int_equal(next(fixture)->sequence, 2);
+}
+
 static void a_retry_has_the_same_bytes_and_goes_first_and_alone(void **state)
 {
     struct fixture *fixture = *state;
@@ -723,6 +739,7 @@ int test_producer(void)
         TEST(a_full_batch_and_a_flush_do_not_wait),
         TEST(one_request_takes_one_batch_of_each_partition),
         TEST(no_more_than_five_batches_of_a_partition_are_in_flight),
+        TEST(a_first_batch_may_go_alone),
         TEST(a_retry_has_the_same_bytes_and_goes_first_and_alone),
         TEST(widened_batches_keep_to_the_topics_limit_and_to_16_records),
         TEST(a_full_buffer_does_not_linger),
