@@ -129,6 +129,11 @@ static struct string own_host(const struct restart_check *check)
     return sharing == 1 ? host : STRING_NULL;
 }
 
+static bool shares_host(const struct restart_check *check)
+{
+    return own_host(check).data == NULL && ids_have(check->serving, check->serving_count, check->node_id);
+}
+
 /* A reboot also stops the controller that has the node's host name. */
 static void check_voter(struct restart_check *check)
 {
@@ -359,6 +364,8 @@ static void print_text(const struct restart_check *check, bool safe)
     } else if (check->voter_needed) {
         cli_hint(check->unavoidable ? "waiting does not help; accept the outage: --ignore-unavoidable"
                                     : "see what millrace quorum reports, and wait for the others: --wait");
+    } else if (safe && shares_host(check)) {
+        cli_hint("other nodes have the same host name, so no controller was checked: millrace quorum restart-check ID");
     }
 }
 

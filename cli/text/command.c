@@ -355,7 +355,11 @@ static enum status parse_command_word(const struct command *table, struct argume
     }
     if (arguments->command == NULL) {
         buffer_append_format(error, "unknown command \"%s %s\"", arguments->group, word);
-        suggest_command(table, arguments->group, word, error);
+        if (strcmp(word, "rename") == 0 && command_find(table, arguments->group, "copy") != NULL) {
+            buffer_append_format(error, "; use %s copy, and then delete the original", arguments->group);
+        } else {
+            suggest_command(table, arguments->group, word, error);
+        }
         return STATUS_INVALID;
     }
     return STATUS_OK;
