@@ -1,12 +1,13 @@
 /* millrace topic copy: prepares the source, the target and the checkpoint, and reports the result. See copy.h. */
-#include "cli/client/offsets.h"
 #include "cli/copy/copy.h"
 #include "cli/copy/copy_commands.h"
+#include "common/base/hash.h"
 #include "common/base/integers.h"
 #include "common/base/memory.h"
-#include "common/client/keys/recent_keys.h"
 
 #include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
 
 #define COPY_PARTITIONS_MAX 1000000
 /* Each request that a killed run has left in flight can overtake one later run. */
@@ -44,7 +45,7 @@ static bool find_target_cluster(struct copy *copy, const struct cli *cli)
     return property_options_read(&other->arguments, &other->given) && cli_find_servers(other);
 }
 
-/* Sets state.partitioner and state.places_keys if --partitioner is given. */
+/* Sets state.partitioner if --partitioner is given. */
 static bool take_partitioner(struct copy *copy, const struct cli *cli)
 {
     const char *name = arguments_value(&cli->arguments, "partitioner");
@@ -52,7 +53,6 @@ static bool take_partitioner(struct copy *copy, const struct cli *cli)
     for (int64_t i = 0; name != NULL && i < PARTITIONER_HASHES; i++) {
         if (strcmp(name, PARTITIONER_NAMES[i]) == 0) {
             copy->state.partitioner = i;
-            copy->state.places_keys = 1;
             return true;
         }
     }
@@ -62,12 +62,39 @@ static bool take_partitioner(struct copy *copy, const struct cli *cli)
     return name == NULL;
 }
 
+/* A text that differs if the values of these options do. The caller frees it. */
+static struct buffer options_text(const struct arguments *arguments, const char *const *names, size_t count)
+{
+    struct buffer text = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        size_t at = 0;
+
+        for (const char *value; (value = arguments_next(arguments, names[i], &at)) != NULL;) {
+            buffer_append_format(&text, "%s=%s%c", names[i], value, '\0');
+        }
+    }
+    return text;
+}
+
+/* For state.creation. It is small enough for any reader of JSON. */
+static int64_t hash_creation(const struct arguments *arguments)
+{
+    static const char *const creating[] = {"config", "replicas"};
+    struct buffer text = options_text(arguments, creating, ARRAY_COUNT(creating));
+    const int64_t hash = text.size > 0 ? (int64_t)(hash_bytes(text.data, text.size) >> 16U) + 1 : 0;
+
+    buffer_deinit(&text);
+    return hash;
+}
+
 static bool take_copy_options(struct copy *copy, struct cli *cli)
 {
     struct produce *target = &copy->target;
 
     copy->overwrites = arguments_has(&cli->arguments, "overwrite");
     copy->appends = copy->overwrites || arguments_has(&cli->arguments, "append");
+    copy->accepts_loss = arguments_has(&cli->arguments, "accept-loss");
     if (!find_target_cluster(copy, cli) || !client_properties_read(cli, &copy->source->properties) ||
         !consume_take_positions(cli, false, &copy->positions) || !take_partitioner(copy, cli)) {
         return false;
@@ -80,55 +107,19 @@ static bool take_copy_options(struct copy *copy, struct cli *cli)
     if (copy->other_cluster && !client_properties_read(&copy->target_cli, &target->properties)) {
         return false;
     }
+    copy->state.creation = hash_creation(&cli->arguments);
+    copy->state.schema_ids =
+        copy->other_cluster && arguments_has(&cli->arguments, "keep-schema-ids") ? IDS_KEPT_ON_REQUEST : IDS_UNCHANGED;
     copy->state.since_ms = copy->positions.since_ms;
     copy->state.until_ms = copy->positions.has_until ? copy->positions.stop.value : -1;
     copy->source->properties.read_committed = true;
     copy->keeps_compression = property_options_get(&copy->target_cli.given, "compression.type") == NULL;
     target->properties.acks = -1;
     target->properties.producer.idempotent = true;
+    target->properties.producer.first_batch_alone = true;
     target->properties.producer.in_flight_max = producer_options_default().in_flight_max;
     target->leader_patience_ns =
         arguments_global(&cli->arguments, "timeout") != NULL ? cli->timeout_ms * NS_PER_MS : UINT64_MAX;
-    return true;
-}
-
-/* The partitioner that a topic's recent keys follow; -1 if they follow none. */
-static int64_t sample_partitioner(struct session *session, const struct routes *routes)
-{
-    const struct kafka_runner runner = session_runner(session);
-
-    copy_enter(session);
-    struct recent_keys *keys = recent_keys_read(&runner, routes->topic, routes->partition_count);
-    const enum partitioner partitioner = recent_keys_partitioner(keys);
-
-    memory_free(keys);
-    return partitioner != PARTITIONERS ? (int64_t)partitioner : -1;
-}
-
-/* Keys join those of the target if it has any, and otherwise follow the source's producers. */
-static bool choose_partitioner(struct copy *copy, int32_t partition_count, bool has_records)
-{
-    const struct consume *source = copy->source;
-    struct copy_state *state = &copy->state;
-
-    if (state->places_keys || partition_count == 1) {
-        return true;
-    }
-    const int64_t of_target = has_records ? sample_partitioner(copy->target.session, &copy->target.routes) : -1;
-
-    state->partitioner = sample_partitioner(source->session, &source->routes);
-    if (of_target >= 0 && of_target != state->partitioner && of_target != PARTITIONER_RANDOM) {
-        state->places_keys = state->partitioner != PARTITIONER_RANDOM;
-        state->partitioner = of_target;
-    }
-    state->partitioner = state->partitioner != PARTITIONER_RANDOM ? state->partitioner : PARTITIONER_MURMUR2_RANDOM;
-    if (state->partitioner < 0 && partition_count != source->routes.partition_count) {
-        cli_error("the recent keys of %.*s follow no single known partitioner, or it has gained partitions",
-                  STRING_ARGS(source->routes.topic));
-        cli_hint("name that of its producers: --partitioner murmur2_random (Java), consistent_random (librdkafka) or "
-                 "fnv1a_random (Sarama)");
-        return false;
-    }
     return true;
 }
 
@@ -138,7 +129,6 @@ static bool open_state_file(struct copy *copy, const struct arguments *arguments
                                             "contains", "header", "where", "overwrite"};
     const struct uuid source = copy->source->routes.topic_id;
     const struct uuid target = copy->target.routes.topic_id;
-    struct buffer selection = {0};
 
     if (uuid_is_zero(source) || uuid_is_zero(target) || uuid_equal(source, target)) {
         cli_error("%s", uuid_is_zero(source) || uuid_is_zero(target)
@@ -146,13 +136,7 @@ static bool open_state_file(struct copy *copy, const struct arguments *arguments
                             : "the source and the target are the same topic");
         return false;
     }
-    for (size_t i = 0; i < ARRAY_COUNT(selecting); i++) {
-        size_t at = 0;
-
-        for (const char *value; (value = arguments_next(arguments, selecting[i], &at)) != NULL;) {
-            buffer_append_format(&selection, "%s=%s%c", selecting[i], value, '\0');
-        }
-    }
+    struct buffer selection = options_text(arguments, selecting, ARRAY_COUNT(selecting));
     const bool opened = copy_state_open(&copy->file, source, target, buffer_bytes(&selection), &copy->arena);
 
     buffer_deinit(&selection);
@@ -170,25 +154,90 @@ static void reserve_offsets(struct copy *copy, struct offset_list *list, int32_t
     list->offsets = offsets;
 }
 
-/* For a target that the copy has not written to. */
-static bool begin_copy(struct copy *copy, bool created, bool empty)
+/* The checks and decisions before the first record is written to a target that has existed before this run. */
+static bool plan_first_run(struct copy *copy, bool empty)
 {
-    const struct arguments *arguments = &copy->source->cli->arguments;
     const struct string topic = copy->target.routes.topic;
 
-    if (!empty && !copy->appends) {
-        cli_error("%.*s has records, and this machine has no checkpoint of a copy with these options",
-                  STRING_ARGS(topic));
-        cli_hint("to resume a copy, repeat its command as the same user; to add the records to the others: --append");
+    if (copy->source_policy.compacts && !copy->source_policy.expires && !copy->target_policy.compacts &&
+        copy->target_policy.expires && !copy->state.created && !copy->accepts_loss) {
+        cli_error("%.*s keeps each key for ever, but the retention of %.*s would delete the copies by their original "
+                  "timestamps", STRING_ARGS(copy->source->routes.topic), STRING_ARGS(topic));
+        cli_hint("millrace topic set %.*s cleanup.policy=compact; or add --accept-loss", STRING_ARGS(topic));
         return false;
     }
-    if (!created && (arguments_has(arguments, "config") || arguments_has(arguments, "replicas"))) {
-        cli_error("%.*s exists, so --config and --replicas do not apply", STRING_ARGS(topic));
+    return copy_try_filter(copy) && copy_choose_placement(copy, copy->ends.count, !empty);
+}
+
+static bool check_creation(const struct copy *copy, int64_t creation)
+{
+    const struct string topic = copy->target.routes.topic;
+
+    if (copy->state.creation != 0 && copy->state.creation != creation) {
+        cli_error("%.*s exists, and this copy has not created it with these --config and --replicas",
+                  STRING_ARGS(topic));
+        cli_hint("leave them out; to change a setting: millrace topic set %.*s KEY=VALUE", STRING_ARGS(topic));
+        return false;
+    }
+    return true;
+}
+
+/* Without a checkpoint. */
+static bool begin_copy(struct copy *copy, bool empty)
+{
+    if (!empty && !copy->appends) {
+        cli_error("%.*s has records, and this machine has no checkpoint of a copy with these options",
+                  STRING_ARGS(copy->target.routes.topic));
+        cli_hint("to resume a copy, repeat its command as the same user; to add the records to the others: --append");
         return false;
     }
     copy->state.former = copy->ends;
     reserve_offsets(copy, &copy->state.former, 0);
-    return created || choose_partitioner(copy, copy->ends.count, !empty);
+    return copy->state.created || (check_creation(copy, 0) && plan_first_run(copy, empty));
+}
+
+/* A target must not mix the ids of two registries. */
+static bool check_schema_ids(const struct copy *copy, struct copy_state *saved)
+{
+    const bool keeps = copy->state.schema_ids == IDS_KEPT_ON_REQUEST;
+
+    if (saved->schema_ids == (keeps ? IDS_REPLACED : IDS_KEPT_ON_REQUEST)) {
+        cli_error("the earlier runs have %s the schema ids", keeps ? "replaced" : "kept");
+        cli_hint("%s --keep-schema-ids; or delete the target, and copy again", keeps ? "leave out" : "add");
+        return false;
+    }
+    saved->schema_ids = keeps ? IDS_KEPT_ON_REQUEST : saved->schema_ids;
+    return true;
+}
+
+/* Replaces `state`, which has this run's options, with the checkpoint. */
+static bool continue_copy(struct copy *copy, struct copy_state saved, bool empty)
+{
+    const struct copy_state given = copy->state;
+
+    if (!check_creation(copy, saved.creation)) {
+        return false;
+    }
+    /* Whoever has emptied the target, or overwrites its keys once more, wants all records again. */
+    if ((empty && saved.copied > 0) || (copy->overwrites && copy->target_policy.compacts && saved.producer_id < 0)) {
+        copy->state.former = saved.former;
+        copy->state.created = saved.created;
+        copy->state.creation = saved.creation;
+        memcpy(copy->state.deferred, saved.deferred, sizeof(saved.deferred));
+        return plan_first_run(copy, empty);
+    }
+    if (saved.copied == 0 && saved.producer_id < 0) {
+        copy->state = saved;
+        copy->state.schema_ids = given.schema_ids;
+        copy->state.read_ms = given.read_ms;
+        /* A partitioner that an earlier run was given holds for an empty source too. */
+        copy->state.partitioner = given.partitioner < 0 && saved.places_keys ? saved.partitioner : given.partitioner;
+        return plan_first_run(copy, empty);
+    }
+    const bool agrees = copy_check_placement(copy, &saved) && check_schema_ids(copy, &saved);
+
+    copy->state = saved;
+    return agrees && copy_check_tombstones(copy);
 }
 
 /* Finds or creates the target, and reads or begins the checkpoint. */
@@ -203,33 +252,29 @@ static bool prepare_target(struct copy *copy)
         cli_option_integer(cli, "partitions", 1, COPY_PARTITIONS_MAX, -1, &asked) ? copy_target_exists(copy) : -1;
     const int32_t count = asked > 0 ? (int32_t)asked : copy->source->routes.partition_count;
 
-    if (exists < 0 || (exists == 0 && !(choose_partitioner(copy, count, false) && copy_target_create(copy, count)))) {
+    copy->state.created = exists == 0;
+    if (exists < 0 || !copy_check_selection(copy)) {
+        return false;
+    }
+    if (exists == 0 &&
+        !(copy_try_filter(copy) && copy_choose_placement(copy, count, false) && copy_target_create(copy, count))) {
         return false;
     }
     if (asked > 0 && asked != routes->partition_count) {
         cli_error("%.*s exists, and has %d partitions", STRING_ARGS(routes->topic), routes->partition_count);
+        cli_hint("leave out --partitions, or copy to a new topic");
         return false;
     }
-    if (!open_state_file(copy, &cli->arguments) || !copy_read_ends(copy, &copy->ends, &empty)) {
+    if (!open_state_file(copy, &cli->arguments) || !copy_read_ends(copy, &copy->ends, &empty) ||
+        !copy_target_inspect(copy) || !copy_check_selection(copy)) {
         return false;
     }
     const enum status status = copy_state_read(&copy->file, &copy->arena, &saved);
 
     if (status == STATUS_NOT_FOUND) {
-        return begin_copy(copy, exists == 0, empty) && copy_state_write(&copy->file, &copy->state);
+        return begin_copy(copy, empty);
     }
-    if (status != STATUS_OK) {
-        return false;
-    }
-    saved.partitioner = saved.partitioner >= 0 ? saved.partitioner : copy->state.partitioner;
-    /* Whoever has emptied the target wants all records again. */
-    if (empty && saved.copied > 0) {
-        saved = (struct copy_state){.since_ms = copy->state.since_ms, .until_ms = copy->state.until_ms,
-                                    .partitioner = saved.partitioner, .places_keys = saved.places_keys,
-                                    .producer_id = -1, .defers_settings = saved.defers_settings};
-    }
-    copy->state = saved;
-    return true;
+    return status == STATUS_OK && continue_copy(copy, saved, empty);
 }
 
 /* Positions the source at the checkpoint. A relative time means what it meant in the first run. */
@@ -256,19 +301,23 @@ static bool prepare_source(struct copy *copy)
     for (int32_t i = 0; i < count; i++) {
         struct consume_partition *partition = &source->partitions[i];
 
-        partition->offset = i < state->source.count ? state->source.offsets[i] : partition->offset;
+        /* A partition that the source has gained since the last run began at 0. */
+        partition->promised = i < state->source.count || (state->source.count > 0 && state->since_ms == 0);
+        if (partition->promised) {
+            partition->offset = i < state->source.count ? state->source.offsets[i] : 0;
+        }
         state->source.offsets[i] = partition->offset_first = partition->offset;
     }
     state->source.count = count;
     return true;
 }
 
-static void report_copy(struct copy *copy, int64_t gained)
+static void report_copy(struct copy *copy, int64_t gained, int64_t lost)
 {
     struct cli *cli = copy->source->cli;
     const struct routes *routes = &copy->target.routes;
     const int64_t sent = copy->target.producer.delivered;
-    const bool placed = copy->ends.count > 1 && (copy->state.places_keys || copy->ends.count != copy->merge.count);
+    const bool placed = copy->ends.count > 1 && copy->state.places_keys;
     const char *partitioner =
         placed && copy->state.partitioner >= 0 ? PARTITIONER_NAMES[copy->state.partitioner] : NULL;
 
@@ -283,6 +332,7 @@ static void report_copy(struct copy *copy, int64_t gained)
         json_member_number(json, "copied_now", sent);
         json_member_number(json, "target_gained", gained);
         json_member_number(json, "superseded", copy->superseded);
+        json_member_number(json, "lost", lost);
         cli_json_end(cli);
         return;
     }
@@ -303,17 +353,14 @@ static void report_copy(struct copy *copy, int64_t gained)
 static int finish_copy(struct copy *copy)
 {
     const int64_t sent = copy->target.producer.delivered;
+    const int64_t lost = copy->state.lost;
     struct offset_list ends = {0};
     bool empty = false;
 
     ASSERT(copy->source->printed == sent + copy->found + copy->superseded);
-    if (copy->state.defers_settings) {
-        copy->state.defers_settings = 0;
-        if (!copy_target_finish(copy) || !copy_state_write(&copy->file, &copy->state)) {
-            return EXIT_FAILED;
-        }
-    }
-    if (!copy_read_ends(copy, &ends, &empty)) {
+    copy->state.lost = copy->accepts_loss ? 0 : lost;
+    if (!copy_target_finish(copy) || !copy_state_write(&copy->file, &copy->state) ||
+        !copy_read_ends(copy, &ends, &empty)) {
         return EXIT_FAILED;
     }
     const int64_t gained = offset_list_sum(&ends) - offset_list_sum(&copy->ends);
@@ -324,10 +371,16 @@ static int finish_copy(struct copy *copy)
         cli_note("warning: %" PRId64 " values begin like a schema id, but do not decode with the source's registry, "
                  "and were copied unchanged", copy_schemas_unmapped(copy->schemas));
     }
-    report_copy(copy, gained);
+    report_copy(copy, gained, lost);
     if (gained < sent || (gained > sent && !copy->appends)) {
         cli_error("the counts differ: %s", gained < sent ? "the target has lost records"
                                                          : "another producer has written to the target meanwhile");
+        return EXIT_FAILED;
+    }
+    if (copy->state.lost > 0) {
+        cli_error("the copy is incomplete: the source has deleted up to %" PRId64 " records before they were copied",
+                  lost);
+        cli_hint("to accept that, repeat the command once with --accept-loss");
         return EXIT_FAILED;
     }
     return EXIT_DONE;
@@ -341,8 +394,9 @@ static int copy_topic(struct copy *copy)
     if (!record_view_open(&source->view, source->session, (struct view_options){.raw = true, .decodes = true})) {
         return EXIT_USAGE;
     }
-    if (!routes_learn(source->session, &source->routes, ROUTES_PATIENCE_MS) || !prepare_target(copy) ||
-        !copy_target_inspect(copy)) {
+    copy->began_ms = copy->state.read_ms = env_wall_ms(source->session->env);
+    if (!routes_learn(source->session, &source->routes, ROUTES_PATIENCE_MS) || !copy_source_inspect(copy) ||
+        !prepare_target(copy) || !copy_target_defer(copy)) {
         return EXIT_FAILED;
     }
     copy->schemas = copy_schemas_open(&(struct copy_schemas_options){
@@ -385,7 +439,9 @@ static int run_copy_once(struct cli *cli)
     int code = EXIT_USAGE;
 
     *copy = (struct copy){
-        .source = source, .target = {.cli = &copy->target_cli}, .state = {.partitioner = -1, .producer_id = -1}};
+        .source = source,
+        .target = {.cli = &copy->target_cli},
+        .state = {.partitioner = -1, .producer_id = -1, .deferred = {TIME_SETTING_HARMLESS, TIME_SETTING_HARMLESS}}};
     arena_init(&copy->arena, SIZE_MAX / 2);
     known_records_init(&copy->known);
     list_init(&copy->target.calls);
@@ -406,10 +462,23 @@ static int run_copy_once(struct cli *cli)
     return code;
 }
 
+/* The checkpoint is valid at any moment, so nothing needs to be finished. */
+static void copy_interrupted(int number)
+{
+    static const char text[] = "\ninterrupted: repeat the command to continue the copy without duplicates\n";
+
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
 int topic_copy_command(struct cli *cli)
 {
     int code = -1;
 
+    if (signal(SIGINT, copy_interrupted) == SIG_IGN) {
+        (void)signal(SIGINT, SIG_IGN);
+    }
     for (int run = 0; run < COPY_RUNS_MAX && code < 0; run++) {
         code = run_copy_once(cli);
     }

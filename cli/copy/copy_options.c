@@ -15,6 +15,7 @@ const struct option topic_copy_options[] = {
     SEARCH_OPTIONS,
     {"registry", 0, "URL", "get the source's schemas from this registry"},
     {"keep-schema-ids", 0, NULL, "copy no schemas, and leave the ids in the records as they are"},
+    {"accept-loss", 0, NULL, "succeed although the target lacks records or tombstones, or will let records expire"},
     NO_OPTION,
 };
 

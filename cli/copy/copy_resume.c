@@ -156,29 +156,37 @@ static int64_t offset_of(const struct offset_list *list, size_t index)
     return list != NULL && index < (size_t)list->count ? list->offsets[index] : 0;
 }
 
-/* Adds the target's records between two lists of offsets to `known`. `from` is NULL for the former ones. */
-static bool read_target(struct copy *copy, const struct offset_list *from, const struct offset_list *to)
+struct consume *copy_open_reader(struct cli *cli, struct string topic, const struct client_properties *properties,
+                                 const struct positions *positions)
 {
     struct consume *consume = memory_alloc_zero(1, sizeof(*consume));
-    struct target_reader reader = {copy, consume, .former = from == NULL};
-    const struct positions positions = {0};
-    struct cli cli = copy->target_cli;
 
-    cli.session = NULL;
-    consume_init(consume, &cli, copy->target.routes.topic);
-    consume->session = cli_session(&cli);
-    consume->properties = copy->target.properties;
-    consume->properties.read_committed = reader.former;
-    consume->positions = &positions;
+    cli->session = NULL;
+    consume_init(consume, cli, topic);
+    consume->session = cli_session(cli);
+    consume->properties = *properties;
+    consume->positions = positions;
     consume->until_end = true;
-    consume->sink = take_target_record;
-    consume->sink_context = &reader;
     consume->failed = consume->session == NULL || !routes_learn(consume->session, &consume->routes, ROUTES_PATIENCE_MS);
     if (!consume->failed) {
         consume_take_whole_topic(consume);
         consume->failed = !consume_place_all(consume);
         consume->progress_ns = env_now_ns(consume->session->env);
     }
+    return consume;
+}
+
+/* Adds the target's records between two lists of offsets to `known`. `from` is NULL for the former ones. */
+static bool read_target(struct copy *copy, const struct offset_list *from, const struct offset_list *to)
+{
+    const struct positions positions = {0};
+    struct cli cli = copy->target_cli;
+    struct consume *consume = copy_open_reader(&cli, copy->target.routes.topic, &copy->target.properties, &positions);
+    struct target_reader reader = {copy, consume, .former = from == NULL};
+
+    consume->properties.read_committed = reader.former;
+    consume->sink = take_target_record;
+    consume->sink_context = &reader;
     for (size_t i = 0; i < consume->partition_count; i++) {
         struct consume_partition *partition = &consume->partitions[i];
 
@@ -207,6 +215,6 @@ bool copy_resume(struct copy *copy)
     if (state->producer_id >= 0 && !(await_last_run(copy) && read_target(copy, &state->target, &copy->ends))) {
         return false;
     }
-    return !copy->compacted || copy->overwrites || offset_list_sum(&state->former) == 0 ||
+    return !copy->target_policy.compacts || copy->overwrites || offset_list_sum(&state->former) == 0 ||
            read_target(copy, NULL, &state->former);
 }

@@ -8,8 +8,6 @@
 /* A checkpoint waits for all requests in flight. These two bound what a resumed copy must read and remember. */
 #define CHECKPOINT_RECORDS 500000
 #define CHECKPOINT_BYTES (1 << 30)
-/* So many consecutive records without a key go to the same partition. */
-#define KEYLESS_RUN 32
 
 struct copy_loop {
     struct copy *copy;
@@ -35,46 +33,38 @@ struct record_draft copy_draft_of(struct copy *copy, const struct record *record
 void copy_take_record(void *context, const struct placed_record *placed)
 {
     struct copy *copy = context;
-    struct producer_options *options = &copy->target.producer.options;
 
-    time_merge_add(&copy->merge, placed->partition, placed->record);
+    time_merge_add(&copy->merge, placed->partition, placed->record, placed->compression);
     copy->source->partitions[placed->partition].paused =
         time_merge_size(&copy->merge, placed->partition) >= copy->queue_size;
-    if (copy->keeps_compression && options->compression != placed->compression) {
-        options->compression = placed->compression;
-        options->compression_level = compression_level_default(placed->compression);
-    }
 }
 
-/* The target's partition, which is the same in every run. -1 after an error line. */
-static int32_t place_record(const struct copy *copy, int32_t source, int64_t offset, struct bytes key, bool key_changed)
+/* Saves only this fact, before the first such record is sent: the rest of `state` is ahead of the checkpoint. */
+static bool note_replaced_ids(struct copy *copy)
 {
-    const int32_t count = copy->ends.count;
+    struct copy_state saved = {0};
 
-    if (count == 1 || (count == copy->merge.count && !copy->state.places_keys && !key_changed)) {
-        return source % count;
+    if (copy->state.schema_ids == IDS_REPLACED || !copy_schemas_have_replaced(copy->schemas)) {
+        return true;
     }
-    if (key.data != NULL && copy->state.partitioner < 0) {
-        cli_error("cannot place the keys: they follow no known partitioner");
-        cli_hint("name one with --partitioner");
-        return -1;
+    if (copy_state_read(&copy->file, &copy->arena, &saved) != STATUS_OK) {
+        return false;
     }
-    const int32_t partition =
-        key.data != NULL ? partitioner_place((enum partitioner)copy->state.partitioner, key, count) : -1;
-
-    return partition >= 0 ? partition : (int32_t)((source + (offset / KEYLESS_RUN)) % count);
+    copy->state.schema_ids = saved.schema_ids = IDS_REPLACED;
+    return copy_state_write(&copy->file, &saved);
 }
 
-static bool copy_record(struct copy *copy, int32_t source, const struct record *record)
+static bool copy_record(struct copy *copy, int32_t source, const struct record *record, enum compression compression)
 {
     struct producer *producer = &copy->target.producer;
     struct record_draft draft = copy_draft_of(copy, record);
     bool key_changed = false;
 
-    if (!copy_schemas_apply(copy->schemas, record, &draft, (void *)copy->headers.data, &key_changed)) {
+    if (!copy_schemas_apply(copy->schemas, record, &draft, (void *)copy->headers.data, &key_changed) ||
+        !note_replaced_ids(copy)) {
         return false;
     }
-    const int32_t partition = place_record(copy, source, record->offset, draft.key, key_changed);
+    const int32_t partition = copy_place_record(copy, source, record->offset, draft.key, key_changed);
 
     if (partition < 0) {
         return false;
@@ -86,6 +76,11 @@ static bool copy_record(struct copy *copy, int32_t source, const struct record *
     copy->superseded += verdict == KNOWN_SUPERSEDED;
     if (verdict != KNOWN_NEW) {
         return true;
+    }
+    /* A batch is compressed like its first record. One that fits the target only compressed has a batch of its own. */
+    if (copy->keeps_compression) {
+        producer->options.compression = compression;
+        producer->options.compression_level = compression_level_default(compression);
     }
     /* The source has accepted the record, so only the target may refuse its size. */
     producer->options.request_size_max =
@@ -121,6 +116,8 @@ static bool save_checkpoint(struct copy_loop *loop)
             int64_max(copy->ends.offsets[i] + partition->delivered, partition->last_offset + 1);
     }
     copy->state.copied = loop->copied_before + copy->found + producer->delivered;
+    copy->state.lost += copy->source->deleted;
+    copy->source->deleted = 0;
     loop->checkpoint_records = producer->delivered;
     loop->checkpoint_bytes = producer->bytes;
     return copy_state_write(&copy->file, &copy->state);
@@ -140,7 +137,8 @@ static void read_source(struct copy *copy)
     }
     consume_step(source);
     consume_check_stuck(source);
-    source->failed = source->failed || record_view_search_failed(&source->view);
+    source->failed = source->failed || record_view_search_failed(&source->view) ||
+                     !copy_check_comparisons(&source->view);
     for (int32_t i = 0; i < copy->merge.count; i++) {
         if (source->partitions[i].done) {
             time_merge_finish(&copy->merge, i);
@@ -170,13 +168,14 @@ static void copy_step(struct copy_loop *loop)
     struct produce *target = &copy->target;
     struct producer *producer = &target->producer;
     struct record record;
+    enum compression compression = COMPRESSION_NONE;
     int32_t partition = 0;
 
     /* A refresh of the routes runs the loop, so a batch may have failed by its end. */
     loop->failed = !produce_prepare(target) || producer->identity_spent;
     while (!loop->failed && !producer_is_full(producer) && !checkpoint_is_due(loop) &&
-           time_merge_next(&copy->merge, &partition, &record)) {
-        loop->failed = !copy_record(copy, partition, &record);
+           time_merge_next(&copy->merge, &partition, &record, &compression)) {
+        loop->failed = !copy_record(copy, partition, &record, compression);
     }
     const bool drains = checkpoint_is_due(loop) || time_merge_is_done(&copy->merge);
 
@@ -226,6 +225,7 @@ bool copy_run(struct copy *copy)
     struct produce *target = &copy->target;
     struct copy_state *state = &copy->state;
     struct copy_loop loop = {copy, .copied_before = state->copied};
+    const bool resumes = state->producer_id >= 0;
 
     copy_enter(target->session);
     target->session->changed = produce_server_changed;
@@ -238,6 +238,11 @@ bool copy_run(struct copy *copy)
     copy->overtaken = target->producer.identity_spent && target->complaints == 0 && !copy->source->failed;
     if (copy->overtaken) {
         return false;
+    }
+    /* No request of this producer can arrive later, so the next run is free to take other options. */
+    if (loop.failed && !resumes && target->producer.next_serial == 0) {
+        state->producer_id = -1;
+        (void)copy_state_write(&copy->file, state);
     }
     if (loop.failed) {
         cli_messages_begin(copy->source->cli);
@@ -256,5 +261,6 @@ bool copy_run(struct copy *copy)
         state->source.offsets[i] = copy->source->partitions[i].offset;
     }
     state->producer_id = -1;
+    state->read_ms = copy->began_ms;
     return save_checkpoint(&loop);
 }

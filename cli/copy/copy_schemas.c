@@ -33,6 +33,7 @@ struct copy_schemas {
     int64_t unmapped;
     int depth;
     bool maps_ids;
+    bool replaced;
 };
 
 static const char *const COPY_PART_NAMES[RECORD_PARTS] = {"key", "value"};
@@ -360,6 +361,28 @@ static struct mapped_schema *map_other_schema(struct copy_schemas *schemas, stru
     return remember(schemas, key, register_schema(schemas, subject, definition, topic_subject(schemas, topic, part)));
 }
 
+/* For the first value that begins like an id but does not decode. If no schema of the topic is known, the source's
+ * registry is probably another one, and readers in the target would decode the value with an unrelated schema. False
+ * after an error line. */
+static bool may_keep_unknown_id(struct copy_schemas *schemas, int32_t id)
+{
+    const struct string subject = topic_subject(schemas, schemas->options.target_topic, RECORD_VALUE);
+
+    if (schemas->by_id.count > 0) {
+        return true;
+    }
+    copy_enter(schemas->options.target);
+    if (property_options_get(&schemas->target.cli->given, "schema.registry.url") == NULL &&
+        schema_get(&schemas->target, "/subjects", subject, "/versions/latest").status == STATUS_UNSUPPORTED) {
+        return true;
+    }
+    cli_error("a value begins like the schema id %d, but does not decode with the source's registry; the target's "
+              "registry may give that id to another schema", id);
+    cli_hint("name the source's registry with --registry; for binary values, or if both sides use the same ids, add "
+             "--keep-schema-ids");
+    return false;
+}
+
 /* Sets *mapped to NULL if the bytes only look like an id. False after an error line. */
 static bool find_mapping(struct copy_schemas *schemas, const struct record *record, enum record_part part,
                          const struct schema_frame *frame, struct mapped_schema **mapped)
@@ -377,9 +400,10 @@ static bool find_mapping(struct copy_schemas *schemas, const struct record *reco
             return false;
         }
     } else if (decoded.missing || decoded.form != DECODED_SCHEMA) {
-        schemas->unmapped += part == RECORD_VALUE && frame->payload.size != INTEGER_PAYLOAD_SIZE;
+        const bool counts = part == RECORD_VALUE && frame->payload.size != INTEGER_PAYLOAD_SIZE;
+
         *mapped = NULL;
-        return true;
+        return !counts || schemas->unmapped++ > 0 || may_keep_unknown_id(schemas, frame->key.id);
     }
     *mapped = *mapped != NULL ? *mapped : map_other_schema(schemas, frame->key, part);
     if (*mapped != NULL) {
@@ -423,14 +447,15 @@ bool copy_schemas_apply(struct copy_schemas *schemas, const struct record *recor
         buffer_append(changed, bytes->data, bytes->size);
         store_u32(changed->data + 1, (uint32_t)mapped->id);
         *bytes = buffer_bytes(changed);
+        schemas->replaced = true;
         *key_changed = *key_changed || bytes == &draft->key;
     }
     return true;
 }
 
-size_t copy_schemas_count(const struct copy_schemas *schemas)
+bool copy_schemas_have_replaced(const struct copy_schemas *schemas)
 {
-    return schemas->by_id.count;
+    return schemas->replaced;
 }
 
 int64_t copy_schemas_unmapped(const struct copy_schemas *schemas)

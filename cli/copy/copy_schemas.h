@@ -29,8 +29,8 @@ void copy_schemas_close(struct copy_schemas *schemas);
  * the draft. Sets *key_changed if the key's bytes differ. May run both loops. False after an error line. */
 bool copy_schemas_apply(struct copy_schemas *schemas, const struct record *record, struct record_draft *draft,
                         struct record_header *headers, bool *key_changed);
-/* The number of schemas that are known in both registries. */
-size_t copy_schemas_count(const struct copy_schemas *schemas);
+/* Whether copy_schemas_apply has changed any id. */
+bool copy_schemas_have_replaced(const struct copy_schemas *schemas);
 /* The number of values so far that begin like an id, but were left as they are because they did not decode. */
 int64_t copy_schemas_unmapped(const struct copy_schemas *schemas);
 

@@ -25,9 +25,10 @@ struct state_member {
 
 static const struct state_member STATE_LISTS[] = {STATE_MEMBER(source), STATE_MEMBER(target), STATE_MEMBER(former)};
 static const struct state_member STATE_NUMBERS[] = {
-    STATE_MEMBER(copied),         STATE_MEMBER(since_ms),      STATE_MEMBER(until_ms),
-    STATE_MEMBER(partitioner),    STATE_MEMBER(places_keys),   STATE_MEMBER(producer_id),
-    STATE_MEMBER(producer_epoch), STATE_MEMBER(producer_base), STATE_MEMBER(defers_settings)};
+    STATE_MEMBER(copied),        STATE_MEMBER(since_ms),    STATE_MEMBER(until_ms),    STATE_MEMBER(partitioner),
+    STATE_MEMBER(places_keys),   STATE_MEMBER(partitions),  STATE_MEMBER(schema_ids),  STATE_MEMBER(lost),
+    STATE_MEMBER(read_ms),       STATE_MEMBER(created),     STATE_MEMBER(creation),    STATE_MEMBER(producer_id),
+    STATE_MEMBER(producer_base), STATE_MEMBER(deferred[0]), STATE_MEMBER(deferred[1]), STATE_MEMBER(producer_epoch)};
 
 /* Creates it with its parents. NULL if no variable names a place. */
 static const char *state_directory(struct arena *arena)

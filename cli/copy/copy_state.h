@@ -14,6 +14,15 @@ struct offset_list {
     int32_t count;
 };
 
+/* What has become of the schema ids in the records that were copied to another cluster. */
+enum copied_ids { IDS_UNCHANGED, IDS_REPLACED, IDS_KEPT_ON_REQUEST };
+
+/* The target's settings that would replace or refuse the records' timestamps. Each is held as a number, which is 1 for
+ * LogAppendTime, or as one of the two constants. */
+enum time_setting { TIME_SETTING_TYPE, TIME_SETTING_BEFORE_MAX, TIME_SETTINGS };
+#define TIME_SETTING_HARMLESS (-1)
+#define TIME_SETTING_INHERITED (-2) /* the cluster's default is not harmless */
+
 /* Every record of the source before `source` is in the target before `target`, unless it was left out. */
 struct copy_state {
     struct offset_list source;
@@ -23,12 +32,18 @@ struct copy_state {
     int64_t since_ms;          /* --from and --until, as instants; 0 and -1 if they are not given */
     int64_t until_ms;
     int64_t partitioner; /* an enum partitioner; -1: none is known */
-    int64_t places_keys; /* 1: by the partitioner, even if the numbers of partitions are equal */
+    int64_t places_keys; /* 1: by the partitioner, among `partitions`; 0: each record keeps its partition */
+    int64_t partitions;
+    int64_t schema_ids; /* an enum copied_ids */
+    int64_t lost;       /* offsets that the source has deleted before they were read, until --accept-loss */
+    int64_t read_ms;    /* the start of the last run that finished, or else of the first run */
     /* The producer of all runs since the last one that finished; -1: there has been none. */
     int64_t producer_id;
     int64_t producer_epoch;
     int64_t producer_base; /* the sum of the target's end offsets before it wrote */
-    int64_t defers_settings; /* 1: the target lacks the settings that would refuse or replace old timestamps */
+    int64_t created;       /* 1: the copy has created the target, ... */
+    int64_t creation;      /* ... with --config and --replicas of this hash; 0: without them */
+    int64_t deferred[TIME_SETTINGS]; /* what the target gets back when a run finishes */
 };
 
 /* Starts zeroed. */

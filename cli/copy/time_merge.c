@@ -10,6 +10,7 @@ struct merge_entry {
     int64_t offset;
     int32_t sizes[3];
     int32_t header_count;
+    enum compression compression;
 };
 
 struct merge_queue {
@@ -72,11 +73,13 @@ static void heap_replace_first(struct time_merge *merge, int32_t partition)
     merge->heap[at] = partition;
 }
 
-void time_merge_add(struct time_merge *merge, int32_t partition, const struct record *record)
+void time_merge_add(struct time_merge *merge, int32_t partition, const struct record *record,
+                    enum compression compression)
 {
     struct merge_queue *queue = &merge->queues[partition];
     const struct bytes parts[] = {record->key, record->value, record->headers};
-    struct merge_entry entry = {record->timestamp, record->offset, .header_count = record->header_count};
+    struct merge_entry entry = {record->timestamp, record->offset, .header_count = record->header_count,
+                                .compression = compression};
     const size_t waiting = time_merge_size(merge, partition);
 
     ASSERT(!queue->finished);
@@ -107,7 +110,8 @@ void time_merge_finish(struct time_merge *merge, int32_t partition)
     merge->queues[partition].finished = true;
 }
 
-bool time_merge_next(struct time_merge *merge, int32_t *partition, struct record *record)
+bool time_merge_next(struct time_merge *merge, int32_t *partition, struct record *record,
+                     enum compression *compression)
 {
     struct bytes *parts[] = {&record->key, &record->value, &record->headers};
     struct merge_entry entry;
@@ -120,6 +124,7 @@ bool time_merge_next(struct time_merge *merge, int32_t *partition, struct record
 
     memcpy(&entry, queue->entries.data + queue->at, sizeof(entry));
     queue->at += sizeof(entry);
+    *compression = entry.compression;
     *record = (struct record){.offset = entry.offset, .timestamp = entry.timestamp, .header_count = entry.header_count};
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         *parts[i] =

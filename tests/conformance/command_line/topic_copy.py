@@ -1,4 +1,4 @@
-"""`millrace topic copy` within a cluster and to another one, and the steps of tables.py."""
+"""`millrace topic copy` within a cluster and to another one, and the steps of tables.py and copy_hazards.py."""
 import collections
 import functools
 import json
@@ -9,6 +9,7 @@ import time
 import zlib
 
 import clients
+import copy_hazards
 import tables
 from cluster import MILLRACE, NO_PROBES, wait_until
 from schema_commands import MONEY, Local, order
@@ -159,7 +160,7 @@ def keys_of_a_grown_topic_keep_their_order(site):
 
     expect('places and order', by_key('direct', 'partition'), by_key('even', 'partition'))
     expect('timestamps', sorted(by_key('grown', 'ts')), sorted(by_key('even', 'ts')))
-    site.says(1, 'would replace', *words)
+    site.says(1, 'would replace', 'topic', 'copy', 'direct', 'grown', '--append', '--partitioner', 'murmur2_random')
 
 
 def a_selection_is_copied_and_continued(site):
@@ -209,6 +210,7 @@ def schemas_follow_their_records(site):
     site.run('topic', 'copy', 'orders', 'orders', '--to-profile', 'other')
     expect('decoded records', *(sorted(each.run('consume', 'orders', '--decode', '-K|', '--exit', '-q').splitlines())
                                 for each in (site, other)))
+    site.says(1, 'have replaced', 'topic', 'copy', 'orders', 'orders', '--to-profile', 'other', '--keep-schema-ids')
     expect_in('subjects', 'shop.Note', other.subjects())
     other.run('produce', 'orders', *options, '-Xpartitioner=murmur2', input=lines)
     places = {(row['key'], row['partition']) for row in other.records('orders', '--decode') if row['key']}
@@ -223,12 +225,12 @@ def run(suite):
     site = Site()
     site.other = Site()
     try:
-        site.begin('--nodes=2', '--registry', '--set-controller', NO_PROBES)
+        site.begin('--nodes=2', '--registry', '--set=log.cleaner.backoff.ms=100', '--set-controller', NO_PROBES)
         site.other.begin('--nodes=1', '--registry')
         site.run('profile', 'add', 'other', '--bootstrap', site.other.address)
         for step in (*tables.STEPS, a_killed_copy_to_another_cluster_resumes, keys_of_a_grown_topic_keep_their_order,
                      a_selection_is_copied_and_continued, restored_records_replace_no_newer_ones,
-                     schemas_follow_their_records, unreplicated_records_are_not_sent_again):
+                     schemas_follow_their_records, *copy_hazards.STEPS, unreplicated_records_are_not_sent_again):
             suite.test(step.__name__, functools.partial(step, site))
     finally:
         site.other.stop()

@@ -22,6 +22,7 @@ static void merge_logs(int64_t times[PARTITIONS][RECORDS], struct prng *prng, in
     int taken[PARTITIONS] = {0};
     struct time_merge merge;
     struct record record;
+    enum compression codec;
     size_t count = 0;
 
     time_merge_init(&merge, PARTITIONS);
@@ -34,9 +35,9 @@ static void merge_logs(int64_t times[PARTITIONS][RECORDS], struct prng *prng, in
             const int64_t *time = &times[partition][added[partition]];
 
             record = (struct record){added[partition]++, *time, .value = bytes_of(time, (size_t)*time % 9)};
-            time_merge_add(&merge, partition, &record);
+            time_merge_add(&merge, partition, &record, *time % 2 ? COMPRESSION_GZIP : COMPRESSION_NONE);
         }
-        for (uint64_t left = prng_below(prng, 4); left > 0 && time_merge_next(&merge, &partition, &record); left--) {
+        for (uint64_t left = prng_below(prng, 4); left-- > 0 && time_merge_next(&merge, &partition, &record, &codec);) {
             const int64_t *time = &times[partition][taken[partition]];
 
             for (int32_t other = 0; other < PARTITIONS; other++) {
@@ -44,6 +45,7 @@ static void merge_logs(int64_t times[PARTITIONS][RECORDS], struct prng *prng, in
             }
             assert_int_equal(record.offset, taken[partition]++);
             assert_null(record.key.data);
+            assert_int_equal(codec, *time % 2 ? COMPRESSION_GZIP : COMPRESSION_NONE);
             assert_true(bytes_equal(record.value, bytes_of(time, (size_t)*time % 9)));
             order[count++] = partition;
         }
