@@ -130,8 +130,9 @@ static struct recent_keys *read_recent_keys(struct request *request, const struc
 
 /* The record's partition, which is `given` unless that is UNKNOWN. It means nothing if the request has failed. */
 static int32_t place_record(struct request *request, const struct topic_image *topic, const struct placement *asked,
-                            struct bytes key, int64_t given)
+                            const struct record_draft *record, int64_t given)
 {
+    const struct bytes key = record->key;
     const int32_t count = topic_image_partition_count(topic);
     const bool follows = key.size > 0 && given == UNKNOWN && !asked->has_partitioner && count > 1;
     const bool checks = key.size > 0 && asked->checks_key;
@@ -149,6 +150,12 @@ static int32_t place_record(struct request *request, const struct topic_image *t
         (recent_keys_encoded_unlike(keys, key, warning) ||
          recent_keys_placed_unlike(keys, key, partition, given != UNKNOWN, warning))) {
         (void)request_fail(request, 409, "UNUSUAL_KEY", "Not sent: %s.", warning);
+    }
+    /* In a guessed partition, a tombstone leaves the key's value in force. */
+    if (follows && keys != NULL && record->value.data == NULL &&
+        recent_keys_placed_unlike(keys, key, partition, false, warning)) {
+        (void)request_fail(request, 409, "UNKNOWN_PARTITIONER", "Not sent: %s. Name a partition or a partitioner.",
+                           warning);
     }
     memory_free(keys);
     return partition;
@@ -260,7 +267,7 @@ void produce_in_place_of(struct request *request, const struct record *letter)
     } else if (batch_builder_append(&builder, &draft) != STATUS_OK) {
         (void)request_check(request, ERROR_MESSAGE_TOO_LARGE, STRING_NULL);
     } else {
-        const int32_t index = place_record(request, topic, &placement, draft.key, given);
+        const int32_t index = place_record(request, topic, &placement, &draft, given);
         const struct string queue = letter != NULL ? dead_letter_header(letter, DEAD_LETTER_HEADER_GROUP) : STRING_NULL;
 
         result = request->failed ? NULL : send_batch(request, index, batch_builder_finish(&builder), queue);

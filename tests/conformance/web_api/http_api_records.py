@@ -183,6 +183,9 @@ def a_key_is_placed_like_the_recent_keys(world):
     expect('after keys of librdkafka', (5, 5), (partition(), partition(check_key='true')))
     expect('by a named partitioner', 6, partition(partitioner='murmur2_random'))
     expect('in a named partition', 3, partition(3))
+    create(world.api, 'scattered', partitions=12)
+    world.run('produce', 'scattered', '-K', ':', '-p', '1', input=''.join(f'member-{n}:x\n' for n in range(40)))
+    world.api.refuses(409, 'UNKNOWN_PARTITIONER', 'POST', '/topics/scattered/messages', {'key': 'foobar'})
 
 
 def a_repeated_parameter_loses_no_value(world):
