@@ -1,6 +1,7 @@
 /* millrace group seek and queue seek: reset the offsets of a group without members. They show the changes first. */
 #include "cli/client/cluster.h"
 #include "cli/client/confirm.h"
+#include "cli/client/mirrors.h"
 #include "cli/client/offsets.h"
 #include "cli/client/share_groups.h"
 #include "cli/group/group_commands.h"
@@ -525,6 +526,25 @@ static bool seek_read_file(struct seek *seek)
     return valid;
 }
 
+static void seek_warn_of_finality(const struct seek *seek)
+{
+    struct mirror_status_call mirrors = {.live = false};
+    bool mirrored = false;
+
+    (void)mirrors_peek(seek->session, &mirrors);
+    for (size_t i = 0; i < seek->topic_count; i++) {
+        const struct mirror_topic_view *topic = mirror_view_find(&mirrors.view, seek->topics[i].routes.topic);
+
+        mirrored = mirrored || (topic != NULL && mirror_is_read_only(topic->stored->state));
+    }
+    mirror_status_deinit(&mirrors);
+    const char *finality = reset_finality_text(seek->share, mirrored);
+
+    if (finality != NULL) {
+        cli_note("warning: %s", finality);
+    }
+}
+
 static int seek_run(struct seek *seek)
 {
     char effect[SEEK_EFFECT_TEXT_SIZE];
@@ -547,6 +567,7 @@ static int seek_run(struct seek *seek)
         seek_warn_of_new_topics(seek);
     }
     seek_warn_of_clamps(seek);
+    seek_warn_of_finality(seek);
     for (size_t i = 0; seek->share && i < seek->topic_count; i++) {
         seek_count_unfinished(seek, &seek->topics[i]);
     }
@@ -566,7 +587,9 @@ static int seek_run(struct seek *seek)
         seek_show(seek);
     }
     cli_note("the offsets of group %s were reset; it will %s", seek->group, effect);
-    seek_print_undo(seek);
+    if (!seek->share) {
+        seek_print_undo(seek);
+    }
     return EXIT_DONE;
 }
 

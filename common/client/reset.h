@@ -40,6 +40,18 @@ struct reset_plan {
     int64_t new_lag;
 };
 
+/* Why no undo can bring back what a reset ends, as a sentence; NULL: one can. `mirrored`: a topic is a mirror. */
+static inline const char *reset_finality_text(bool share, bool mirrored)
+{
+    if (mirrored) {
+        return "The topic is a mirror. After this reset the offsets of the group are no longer mirrored from the "
+               "source, and that cannot be undone.";
+    }
+    return share ? "This cannot be undone: the queue forgets which jobs are finished or scheduled. Finished jobs after "
+                   "the new offset run again, and jobs before it never run."
+                 : NULL;
+}
+
 struct reset_plan reset_plan_of(struct reset_target target, const struct lag_position *position);
 /* The `former_offset` of a request that resets the position: its committed offset plus 1, or 0 if it has none. */
 static inline int64_t reset_former_offset(const struct lag_position *position)

@@ -90,25 +90,49 @@ static bool next_run(struct run_cursor *cursor)
 }
 
 struct string resolved_letters_entry(const struct resolved_letters *resolved, int32_t partition,
-                                     const struct record *record, struct arena *arena)
+                                     const struct record *record, enum letter_outcome outcome, struct arena *arena)
 {
     char id[UUID_TEXT_SIZE + 1];
 
-    return arena_format(arena, "%s:%" PRId32 ":%" PRId64 ":%" PRId64, uuid_format(resolved->topic_id, id), partition,
-                        record->offset, record->timestamp);
+    return arena_format(arena, "%s:%.*s%" PRId32 ":%" PRId64 ":%" PRId64, uuid_format(resolved->topic_id, id),
+                        (int)outcome, "00", partition, record->offset, record->timestamp);
 }
 
-bool resolved_letters_has(const struct resolved_letters *resolved, int32_t partition, const struct record *record)
+/* The entry that names the record; null if there is none. */
+static struct string find_entry(const struct resolved_letters *resolved, int32_t partition, const struct record *record)
 {
     for (struct run_cursor cursor = {.rest = *resolved}; next_run(&cursor);) {
         const struct letter_run *run = &cursor.run;
 
         if (run->partition == partition && record->offset >= run->first && record->offset < run->end &&
             (run->exact ? record->timestamp == run->timestamp : record->timestamp <= run->timestamp)) {
-            return true;
+            return cursor.entry;
         }
     }
-    return false;
+    return STRING_NULL;
+}
+
+bool resolved_letters_has(const struct resolved_letters *resolved, int32_t partition, const struct record *record)
+{
+    return find_entry(resolved, partition, record).data != NULL;
+}
+
+enum letter_outcome resolved_letters_outcome(const struct resolved_letters *resolved, int32_t partition,
+                                             const struct record *record)
+{
+    struct string entry = find_entry(resolved, partition, record);
+    size_t zeros = 0;
+
+    if (entry.data == NULL) {
+        return LETTER_OUTCOME_UNKNOWN;
+    }
+    (void)take_until(&entry, ':');
+    const struct string digits = take_until(&entry, ':');
+
+    while (zeros + 1 < digits.size && digits.data[zeros] == '0') {
+        zeros++;
+    }
+    return zeros <= LETTER_DISCARDED ? (enum letter_outcome)zeros : LETTER_OUTCOME_UNKNOWN;
 }
 
 int64_t resolved_letters_count(const struct resolved_letters *resolved, int32_t partition, int64_t start, int64_t end)

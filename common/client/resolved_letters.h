@@ -3,6 +3,9 @@
  * The id and the timestamp keep an entry from naming a later record that gets the same offset, in a topic that was
  * created again or truncated. Malformed entries name nothing.
  *
+ * PARTITION has one leading zero if the letter was returned, and two if it was discarded. Every release reads such a
+ * number, so a rolling upgrade returns no letter twice. Folding drops the zeros.
+ *
  * A long list is folded. In place of OFFSET, an entry then has runs, FIRST+LENGTH[+GAP+LENGTH]..., and it names their
  * records that are not newer than TIMESTAMP. */
 #ifndef KAFKA_RESOLVED_LETTERS_H
@@ -24,10 +27,16 @@ struct resolved_letters {
     struct uuid topic_id; /* of the dead-letter topic */
 };
 
+/* Each value is the number of leading zeros. */
+enum letter_outcome { LETTER_OUTCOME_UNKNOWN, LETTER_RETURNED, LETTER_DISCARDED };
+
 /* The entry that names a record, in `arena`. */
 struct string resolved_letters_entry(const struct resolved_letters *resolved, int32_t partition,
-                                     const struct record *record, struct arena *arena);
+                                     const struct record *record, enum letter_outcome outcome, struct arena *arena);
 bool resolved_letters_has(const struct resolved_letters *resolved, int32_t partition, const struct record *record);
+/* Also unknown for a letter that is not listed. */
+enum letter_outcome resolved_letters_outcome(const struct resolved_letters *resolved, int32_t partition,
+                                             const struct record *record);
 /* How many are at the offsets from `start` to before `end`. */
 int64_t resolved_letters_count(const struct resolved_letters *resolved, int32_t partition, int64_t start, int64_t end);
 /* The list of the entries that can name no record any more, in `arena`. `partitions` are indexed by their numbers. */

@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+/* It changes with each dead letter that is handled, which would soon fill the history. */
+#define RESOLVED_LETTERS_CONFIG "errors.deadletterqueue.resolved"
 #define FIRST_TEXT(member) event_member_text(change->items[0], member)
 #define FIRST_NUMBER(member) event_member_number(change->items[0], member, -1)
 #define ITEMS(element, object, member)                                                                                 \
@@ -59,9 +61,10 @@ static bool say_configs(const struct json_value *item, struct buffer *text)
         const struct string value = value_or_unset(config, "value");
         const struct string former = value_or_unset(config, "former");
         const bool edits_list = string_is(operation, "append") || string_is(operation, "subtract");
+        const bool same = !edits_list && json_find(config, "former") != NULL && string_equal(value, former) &&
+                          !string_is(value, "[hidden]");
 
-        if (!edits_list && json_find(config, "former") != NULL && string_equal(value, former) &&
-            !string_is(value, "[hidden]")) {
+        if (same || string_is(event_member_text(config, "name"), RESOLVED_LETTERS_CONFIG)) {
             continue;
         }
         say(text, any ? "; " : ": ", event_member_text(config, "name"), "");

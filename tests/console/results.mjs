@@ -105,6 +105,10 @@ async function deadLetters(tab, cluster) {
     await resolve(1, "Edit and return", "Return", { Value: "corrected" });
     await resolve(4, "Discard", "Discard");
     await lists(tab, "a:has(.tag) .offset", ["4", "1"]);
+    for (const [offset, outcome] of Object.entries({ 1: "returned", 4: "discarded" })) {
+        await tab.go(`topics/dlq.faxes?message=0-${offset}`);
+        await tab.see(`This dead letter was ${outcome}.`);
+    }
     for (const [query, status] of [
         ["1", 409],
         ["5", 404],

@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 import tempfile
 
 import clients
@@ -133,6 +134,9 @@ def a_reset_of_a_queue_says_that_it_is_final(site):
     site.run('queue', 'create', 'jobs')
     site.run('produce', 'jobs', text='x\n')
     expect_in('the warning', 'cannot be undone', site.reset('jobs', to='earliest', topic='jobs')['warning'])
+    done = subprocess.run([MILLRACE, '-b', site.cluster.bootstrap, 'queue', 'seek', 'jobs', '--to', 'end', '--dry-run'],
+                          check=True, capture_output=True, text=True, timeout=HANG_SECONDS)
+    expect_in("the command's warning", 'cannot be undone', done.stderr)
     site.reset('jobs', to='latest', topic='jobs', apply=True)
     site.await_last('share group jobs was reset in partition 0 of jobs from offset 0 to offset 1')
     site.api.refuses(409, 'NO_RESET', 'POST', '/group/offsets', {'to': 'undo'}, id='jobs')

@@ -58,12 +58,14 @@ static void folding_keeps_exactly_the_resolved_letters(void **state)
         const int32_t partition = (int32_t)(prng_next(&prng) % 2);
         const int64_t offset = (int64_t)(prng_next(&prng) % LETTERS);
         const struct record letter = {.offset = offset, .timestamp = offset};
-        const struct string entry = resolved_letters_entry(&resolved, partition, &letter, &arena);
+        const enum letter_outcome outcome = (enum letter_outcome)(offset % 3);
+        const struct string entry = resolved_letters_entry(&resolved, partition, &letter, outcome, &arena);
 
         assert_int_equal(resolved_letters_repeat(resolved.list, entry), model[partition][offset]);
         if (!model[partition][offset]) {
             model[partition][offset] = true;
             resolved.list = arena_format(&arena, "%s,%s", resolved.list.data, entry.data);
+            assert_int_equal(resolved_letters_outcome(&resolved, partition, &letter), outcome);
             resolved.list = ++counts[partition] % 10 == 0 ? resolved_letters_fold(&resolved, &arena) : resolved.list;
         }
         assert_int_equal(resolved_letters_count(&resolved, partition, 0, LETTERS), counts[partition]);

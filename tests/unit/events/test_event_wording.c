@@ -63,6 +63,10 @@ static void routine_work_is_no_event(void **state)
                   "");
     expect_change("DeleteRecords", "{'type':'Topic','name':'app-count-repartition','partition':0,'offset':5}", "");
     expect_change("IncrementalAlterConfigs", "{'type':'MirrorLink','name':'east','operation':'note','topic':'a'}", "");
+    expect_change("IncrementalAlterConfigs",
+                  "{'type':'Group','name':'jobs','configs':[{'name':'errors.deadletterqueue.resolved',"
+                  "'operation':'append','value':'x','former':null}]}",
+                  "");
     expect_change("RenewDelegationToken", "{'type':'DelegationToken','name':null}", "");
     expect_change("DeleteTopics", "{'type':'Topic','name':null}", "");
 }

@@ -20,6 +20,7 @@ struct chosen_letter {
     struct letters_claim claim;
     int32_t partition;
     int64_t offset;
+    enum letter_outcome outcome; /* that the request wants */
     bool listed;
     bool present; /* a record has this offset */
     /* In the request's arena; null until the letter is found. */
@@ -63,7 +64,8 @@ static enum consumer_verdict examine_letter(void *context, const struct batch_he
         letter->listed = true;
     } else if (record->offset == letter->offset &&
                string_equal(dead_letter_header(record, DEAD_LETTER_HEADER_GROUP), letter->group)) {
-        letter->entry = resolved_letters_entry(&letter->resolved, letter->partition, record, request->arena);
+        letter->entry =
+            resolved_letters_entry(&letter->resolved, letter->partition, record, letter->outcome, request->arena);
         letter->record = (struct record){.key = copy_letter_part(request, record->key),
                                          .value = copy_letter_part(request, record->value),
                                          .headers = copy_letter_part(request, record->headers)};
@@ -129,10 +131,11 @@ static bool drop_truncated_entries(const struct chosen_letter *letter, const str
 }
 
 /* Finds and claims the letter that the query names, and makes room for its entry. False if the request has failed. */
-static bool choose_letter(struct request *request, struct chosen_letter *letter)
+static bool choose_letter(struct request *request, enum letter_outcome outcome, struct chosen_letter *letter)
 {
     *letter = (struct chosen_letter){
         .request = request,
+        .outcome = outcome,
         .group = query_text(request, "id", INT16_MAX, REQUIRED),
         .partition = (int32_t)query_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}),
         .offset = query_integer(request, "offset", (struct bounds){0, INT64_MAX, UNKNOWN})};
@@ -180,7 +183,7 @@ void discard_dead_letter(struct request *request)
 {
     struct chosen_letter letter;
 
-    if (choose_letter(request, &letter) && resolve_letter(&letter)) {
+    if (choose_letter(request, LETTER_DISCARDED, &letter) && resolve_letter(&letter)) {
         request_audit(request, (struct audit_access){.action = "discard", .topic = letter.topic, .queue = letter.group,
                                                      .writes = true, .partition = letter.partition, .count = 1,
                                                      .offset = letter.offset});
@@ -235,7 +238,7 @@ void return_dead_letter(struct request *request)
     struct chosen_letter letter;
 
     /* The validation keeps a user who may not list the letter from sending a copy of it. */
-    if (choose_letter(request, &letter) && change_list(&letter, LIST_APPEND, letter.entry, true)) {
+    if (choose_letter(request, LETTER_RETURNED, &letter) && change_list(&letter, LIST_APPEND, letter.entry, true)) {
         send_copy(&letter, topic.data != NULL ? topic : letter.group);
     }
     queue_release_letters(request, &letter.claim);
@@ -243,6 +246,7 @@ void return_dead_letter(struct request *request)
 
 void member_dead_letter(struct request *request, int32_t partition, const struct record *record)
 {
+    static const char *const outcomes[] = {[LETTER_RETURNED] = "returned", [LETTER_DISCARDED] = "discarded"};
     const struct string group = dead_letter_header(record, DEAD_LETTER_HEADER_GROUP);
     struct json_writer *json = request->json;
     int64_t origin = 0;
@@ -262,5 +266,6 @@ void member_dead_letter(struct request *request, int32_t partition, const struct
     json_member_string(json, "topic", topic);
     json_member_number(json, "partition", origin);
     json_member_bool(json, "resolved", resolved_letters_has(&resolved, partition, record));
+    json_member_text(json, "outcome", outcomes[resolved_letters_outcome(&resolved, partition, record)]);
     json_end_object(json);
 }

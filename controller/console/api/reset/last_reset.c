@@ -48,13 +48,7 @@ const char *reset_finality(const struct image *image, bool share, struct string 
     struct mirror_topic mirror = {0};
 
     (void)mirror_topic_find(image, topic, &mirror);
-    if (mirror_is_read_only(mirror.state)) {
-        return "The topic is a mirror. After this reset the offsets of the group are no longer mirrored from the "
-               "source, and that cannot be undone.";
-    }
-    return share ? "This cannot be undone: the queue forgets which jobs are finished or scheduled. Finished jobs after "
-                   "the new offset run again, and jobs before it never run."
-                 : NULL;
+    return reset_finality_text(share, mirror_is_read_only(mirror.state));
 }
 
 /* Appends a struct offset_move for each partition of the event. False: its details cannot be read. */

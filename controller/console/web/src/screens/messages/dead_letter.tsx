@@ -39,7 +39,11 @@ interface LetterProps {
 
 export function DeadLetterActions({ topic, message, letter, files, editRefusal, ...props }: LetterProps) {
     if (letter.resolved)
-        return <Notice tone="info">This dead letter was returned or discarded. No redrive returns it.</Notice>;
+        return (
+            <Notice tone="info">
+                This dead letter was {letter.outcome ?? "returned or discarded"}. No redrive returns it.
+            </Notice>
+        );
     const refusal = topic.mirror ? STANDBY_REFUSAL : props.refusal;
     const query = { id: letter.queue, partition: message.partition, offset: message.offset };
     const headers = message.headers.filter(({ key }) => !DROPPED_HEADER.test(key?.data ?? ""));
