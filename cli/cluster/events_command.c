@@ -1,4 +1,5 @@
 /* millrace events: the cluster's history of changes (common/events/event_log.h). */
+#include "cli/client/session.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/text/position.h"
 #include "common/base/memory.h"

@@ -8,7 +8,8 @@
 #define FIRST_TEXT(member) event_member_text(change->items[0], member)
 #define FIRST_NUMBER(member) event_member_number(change->items[0], member, -1)
 #define ITEMS(element, object, member)                                                                                 \
-    for (const struct json_value *element = first_of(object, member); (element) != NULL; (element) = (element)->next)
+    for (const struct json_value *(element) = first_of(object, member); (element) != NULL;                            \
+         (element) = (element)->next)
 
 /* Appends what follows the resource's name. False: the change is not kept. */
 typedef bool word_change(const struct change_items *change, struct cluster_event *event, struct buffer *text);

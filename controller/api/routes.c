@@ -139,7 +139,7 @@ static void store_for_member(const struct decision *decision, struct rpc_request
     if (!rpc_request_is_from_member(request) || request->enveloped) {
         response->responses->error_code = ERROR_CLUSTER_AUTHORIZATION_FAILED;
     } else if (body->session_id.size > 0) {
-        response->responses->error_code = session_table_store(decision, body->session_id, body->session_value);
+        response->responses->error_code = (int16_t)session_table_store(decision, body->session_id, body->session_value);
     } else {
         event_table_add_reported(decision, body->events, (size_t)body->events_count);
     }

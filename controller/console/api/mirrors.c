@@ -139,7 +139,7 @@ void get_mirror_link(struct request *request)
     json_name(json, "link");
     row_write(links->type, table_row(links, 0), &request->viewer, json);
     json_member_number(json, "mirrors", (int64_t)(view->topic_count - mirror_count_in_state(view, MIRROR_PROMOTED)));
-    json_member_number(json, "deleted_mirrors", (int64_t)mirror_failover_risks(view).deleted_topics);
+    json_member_number(json, "deleted_mirrors", mirror_failover_risks(view).deleted_topics);
     write_link_settings(json, view->links[0].stored);
     json_member_known(json, "groups_age_ms", view->links[0].agent.groups_age_ms);
     json_member_known(json, "groups_copied", view->links[0].agent.groups_copied);

@@ -127,8 +127,8 @@ def an_overwrite_can_be_repeated(site):
 
 
 def every_run_keeps_timestamps(site):
-    for topic, name, value in (('stamped', 'type', 'LogAppendTime'), ('recent', 'before.max.ms', '60000')):
-        name = 'message.timestamp.' + name
+    for topic, setting, value in (('stamped', 'type', 'LogAppendTime'), ('recent', 'before.max.ms', '60000')):
+        name = 'message.timestamp.' + setting
         site.run('topic', 'create', topic, '-p', '2', '-c', 'retention.ms=-1')
         for at in (1000, 2000):
             site.write(topic, *({'value': n, 'partition': n, 'timestamp': 1_600_000_000_000 + at} for n in (0, 1)))

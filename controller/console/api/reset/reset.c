@@ -312,9 +312,12 @@ void reset_group_offsets(struct request *request)
         reset.group.description = NULL; /* only the committed offsets are reset */
     }
     reset.positions = !request->failed ? group_positions(request, &reset.group, &reset.count) : NULL;
-    if (reset.positions != NULL && reset.moves.items != NULL) {
+    if (reset.positions == NULL) {
+        return;
+    }
+    if (reset.moves.items != NULL) {
         follow_moves(request, &reset, apply);
-    } else if (reset.positions != NULL && topic.data != NULL) {
+    } else if (topic.data != NULL) {
         narrow(request, &reset, topic, partition);
     }
     if (!request->failed) {
