@@ -380,7 +380,7 @@ static const struct option store_claim_options[] = {
 static const struct option events_options[] = {
     {"from", 0, "TIME", "begin at this time: 1d (ago) or 2026-12-24T18:30 (UTC); by default at the oldest event"},
     {"until", 0, "TIME", "end before this time"},
-    {"topic", 0, "TOPIC", "only the events of this topic"},
+    {"topic", 0, "TOPIC", "only the events of this topic, or of those with a prefix such as shop.*"},
     {"group", 0, "GROUP", "only the events of this group"},
     {"by", 0, "USER", "only the changes that this user has made"},
     NO_OPTION,

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #define READING "read the events"
+#define EVENT_TIME_SIZE 32
 
 struct event_filter {
     int64_t from_ms;
@@ -38,9 +39,15 @@ static bool read_time(const struct cli *cli, const char *option, int64_t now_ms,
     return true;
 }
 
+/* A name that ends in * is a prefix. */
 static bool is_wanted(struct string value, const char *wanted)
 {
-    return wanted == NULL || string_is(value, wanted);
+    if (wanted == NULL) {
+        return true;
+    }
+    return string_ends_with(string_of(wanted), STRING("*"))
+               ? value.size > 0 && string_starts_with(value, (struct string){wanted, strlen(wanted) - 1})
+               : string_is(value, wanted);
 }
 
 /* The name in a principal; the whole of one that is not a user's. */
@@ -84,17 +91,21 @@ static void event_json(struct json_writer *json, const struct cluster_event *eve
     json_end_object(json);
 }
 
+static const char *event_time_format(int64_t time_ms, char text[EVENT_TIME_SIZE])
+{
+    const time_t seconds = (time_t)(time_ms / 1000);
+    struct tm utc = {0};
+
+    (void)gmtime_r(&seconds, &utc);
+    return strftime(text, EVENT_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &utc) > 0 ? text : "-";
+}
+
 static void event_row(struct table *table, const struct cluster_event *event)
 {
-    const time_t seconds = (time_t)(event->time_ms / 1000);
     const struct string who[] = {user_of(event->principal), event->address, event->client_id};
-    struct tm utc = {0};
-    char text[32] = "-";
+    char text[EVENT_TIME_SIZE];
 
-    if (gmtime_r(&seconds, &utc) != NULL) {
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &utc);
-    }
-    table_cell(table, "%s", text);
+    table_cell(table, "%s", event_time_format(event->time_ms, text));
     for (size_t i = 0; i < ARRAY_COUNT(who); i++) {
         table_string(table, who[i].size > 0 ? who[i] : STRING("-"));
     }
@@ -128,6 +139,7 @@ static bool read_pages(struct server *server, int64_t from_ms, struct event_page
 
 static void print_events(struct cli *cli, const struct event_filter *filter, const struct event_page *oldest)
 {
+    char text[EVENT_TIME_SIZE];
     struct table table;
 
     cli_rows_begin(cli, "events", "TIME USER ADDRESS CLIENT EVENT", &table);
@@ -143,6 +155,10 @@ static void print_events(struct cli *cli, const struct event_filter *filter, con
         }
     }
     cli_rows_end(cli, &table, true);
+    if (oldest->body->events_complete_ms > filter->from_ms) {
+        cli_note("warning: the history is full, so it lacks events from before %s",
+                 event_time_format(oldest->body->events_complete_ms, text));
+    }
 }
 
 int events_command(struct cli *cli)
@@ -160,10 +176,14 @@ int events_command(struct cli *cli)
     if (!read_time(cli, "from", now_ms, &filter.from_ms) || !read_time(cli, "until", now_ms, &filter.until_ms)) {
         return EXIT_USAGE;
     }
+    if (filter.from_ms > filter.until_ms) {
+        cli_error("--from is later than --until");
+        return EXIT_USAGE;
+    }
     struct server *server = cli_admin(cli);
     const bool read = server != NULL && read_pages(server, filter.from_ms, &oldest);
 
-    if (read) {
+    if (read && oldest != NULL) {
         print_events(cli, &filter, oldest);
     }
     while (oldest != NULL) {

@@ -14,7 +14,7 @@ static const struct {
     {"Write and read records", "topic, produce, consume, schema"},
     {"Manage consumers and producers", "group, queue, txn, client"},
     {"Check health and speed", "status, doctor, top, bench"},
-    {"Investigate a problem", "explain, log, log-level, bundle, api, version"},
+    {"Investigate a problem", "events, explain, log, log-level, bundle, api, version"},
     {"Control access", "user, acl, quota, token"},
     {"Set up a cluster, or choose one", "dev, generate, server, profile"},
     {"Operate the servers", "node, quorum, disk, config, upgrade"},

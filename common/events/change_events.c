@@ -4,6 +4,10 @@
 #include "common/events/change_wording.h"
 #include "common/json/json_verbatim.h"
 
+/* One request must not displace the whole history. An event takes about the second beside its text and details. */
+#define REQUEST_EVENT_BYTES ((size_t)1024 * 1024)
+#define EVENT_HEAD_BYTES 300
+
 /* The members that tell resources apart. An event has them once, so its details leave them out. */
 static const char *const identity[] = {"type", "name", "group", "topic"};
 
@@ -100,10 +104,21 @@ static void add_events(struct event_list *list, const struct json_value *descrip
     struct buffer details = {0};
     struct buffer text = {0};
     size_t left = 0;
+    size_t size = 0;
 
     for (change.items = changed_items(description, scratch, &left); left > 0; change.items += change.count) {
         struct cluster_event *event = event_list_add(list, "", time_ms);
 
+        event->principal = principal;
+        event->address = address;
+        event->client_id = client_id;
+        if (size >= REQUEST_EVENT_BYTES) {
+            event->kind = STRING("changes_omitted");
+            event->text = arena_format(list->arena, "the same %.*s request made %zu more changes, which are not listed",
+                                       STRING_ARGS(change.api), left);
+            event->of_cluster = true;
+            break;
+        }
         buffer_clear(&details);
         buffer_clear(&text);
         change.count = take_items(change.items, left, scratch, &details);
@@ -112,13 +127,11 @@ static void add_events(struct event_list *list, const struct json_value *descrip
             list->count--;
             continue;
         }
-        event->principal = principal;
-        event->address = address;
-        event->client_id = client_id;
         event->topic = arena_copy_string(list->arena, event->topic);
         event->group = arena_copy_string(list->arena, event->group);
         event->text = finish_text(text_of(&text), list->arena);
         event->details = arena_copy_string(list->arena, text_of(&details));
+        size += EVENT_HEAD_BYTES + text.size + details.size;
     }
     buffer_deinit(&details);
     buffer_deinit(&text);

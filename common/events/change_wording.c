@@ -92,7 +92,10 @@ static bool topic_created(const struct change_items *change, struct cluster_even
 
 static bool topic_deleted(const struct change_items *change, struct cluster_event *event, struct buffer *text)
 {
-    say(text, "topic ", event->topic, event_member_flag(change->items[0], "purge") ? " was purged" : " was deleted");
+    const bool purged = event_member_flag(change->items[0], "purge");
+
+    event->kind = purged ? STRING("topic_purged") : event->kind;
+    say(text, "topic ", event->topic, purged ? " was purged" : " was deleted");
     return true;
 }
 
@@ -164,6 +167,9 @@ static bool configs_changed(const struct change_items *change, struct cluster_ev
     } else if (string_is(type, "Group")) {
         event->group = name;
         say(text, "the settings of group ", name, " changed");
+    } else if (string_is(type, "BrokerLogger")) {
+        event->of_cluster = true;
+        say(text, "the log level of node ", name, " changed");
     } else {
         event->of_cluster = true;
         say(text, name.size > 0 ? "the settings of node " : "the settings of the cluster", name, " changed");
@@ -267,7 +273,18 @@ static bool replicas_moved(const struct change_items *change, struct cluster_eve
     return true;
 }
 
-/* Kafka Streams trims its repartition topics every 30 seconds, which is a part of its ordinary work. */
+/* Kafka Streams trims its repartition topics, and those of foreign-key joins, every 30 seconds. */
+static bool is_trim_of_streams(const struct cluster_event *event)
+{
+    static const char *const parts[] = {"-repartition", "-SUBSCRIPTION-", "-subscription-"};
+    bool internal = false;
+
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        internal = internal || memmem(event->topic.data, event->topic.size, parts[i], strlen(parts[i])) != NULL;
+    }
+    return internal && string_ends_with(event->client_id, STRING("-admin"));
+}
+
 static bool records_deleted(const struct change_items *change, struct cluster_event *event, struct buffer *text)
 {
     buffer_append_format(text, "records of ");
@@ -276,7 +293,7 @@ static bool records_deleted(const struct change_items *change, struct cluster_ev
     if (change->count == 1 && FIRST_NUMBER("offset") >= 0) {
         buffer_append_format(text, " before offset %" PRId64, FIRST_NUMBER("offset"));
     }
-    return !string_ends_with(event->topic, STRING("-repartition"));
+    return !is_trim_of_streams(event) && (change->count > 1 || FIRST_NUMBER("offset") != 0);
 }
 
 static void say_offset(struct buffer *text, const char *before, int64_t offset)
@@ -293,7 +310,12 @@ static bool offsets_reset(const struct change_items *change, struct cluster_even
     const bool is_share = !string_is(event->kind, EVENT_OFFSETS_RESET);
     bool moved = is_share;
 
-    say(text, is_share ? "share group " : "group ", event->group, " was reset in ");
+    if (event_member_flag(change->items[0], "undo")) {
+        event->kind = STRING(EVENT_RESET_UNDONE);
+        say(text, "a reset of group ", event->group, " was undone in ");
+    } else {
+        say(text, is_share ? "share group " : "group ", event->group, " was reset in ");
+    }
     say_partitions(change, text);
     /* The former offset of a share group is known only if the sender has told it. */
     if (change->count == 1 && (!is_share || FIRST_NUMBER("former_offset") >= 0)) {
@@ -347,7 +369,7 @@ static const struct {
     enum subject subject;
     word_change *word;
 } wordings[] = {
-    {"CreateTopics", "topic_created", OF_TOPIC, topic_created},
+    {"CreateTopics", EVENT_TOPIC_CREATED, OF_TOPIC, topic_created},
     {"DeleteTopics", "topic_deleted", OF_TOPIC, topic_deleted},
     {"CreatePartitions", "partitions_added", OF_TOPIC, partitions_added},
     {"AlterConfigs", "settings_changed", BY_WORDING, configs_changed},

@@ -11,8 +11,8 @@ struct change_items {
     size_t count; /* at least 1 */
 };
 
-/* Sets the event's kind and what it is about, and appends its text. The event borrows from the items. False: such a
- * change is not kept. */
+/* For an event that has its actor: sets its kind and what it is about, and appends its text. The event borrows from the
+ * items. False: such a change is not kept. */
 bool change_word(const struct change_items *change, struct cluster_event *event, struct buffer *text);
 
 #endif

@@ -13,6 +13,8 @@
 
 /* The kinds that programs look for. docs/events.md lists all. */
 #define EVENT_OFFSETS_RESET "offsets_reset"
+#define EVENT_RESET_UNDONE "reset_undone"
+#define EVENT_TOPIC_CREATED "topic_created"
 #define EVENT_NODE_FENCED "node_fenced"
 
 /* A growing array, oldest first. It is zero at first but for the arena, which owns it. */

@@ -179,6 +179,25 @@ int64_t event_log_oldest_ms(const struct image *image)
     return oldest_ms;
 }
 
+int64_t event_log_complete_since_ms(const struct image *image)
+{
+    const struct event_cursor all = event_cursor_begin(image, INT64_MAX, 0);
+    int64_t since_ms = 0;
+
+    for (int origin = 0; origin < EVENT_ORIGINS; origin++) {
+        if (all.first[origin] < all.end[origin]) {
+            const struct stored_event first = stored_at(image, all.first[origin]);
+            const struct stored_event last = stored_at(image, all.end[origin] - 1);
+            const int64_t size = last.position + size_of(last.config.value) - first.position;
+
+            if (size + EVENT_STORED_MAX + EVENT_OVERHEAD > limit_units[origin] * LIMIT_UNIT_BYTES) {
+                since_ms = first.time_ms > since_ms ? first.time_ms : since_ms;
+            }
+        }
+    }
+    return since_ms;
+}
+
 struct event_cursor event_cursor_begin(const struct image *image, int64_t before_id, int64_t from_ms)
 {
     struct event_cursor cursor = {.image = image, .from_ms = from_ms};

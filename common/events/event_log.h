@@ -37,6 +37,8 @@ size_t event_log_count_stored(const struct image *image, enum event_origin origi
                               size_t count);
 /* The time of the event that expires next; INT64_MAX if there is none. */
 int64_t event_log_oldest_ms(const struct image *image);
+/* The time before which events may have given way to newer ones; 0 if none have. */
+int64_t event_log_complete_since_ms(const struct image *image);
 
 /* Reads events, the newest first. It borrows the image, and needs no release. */
 struct event_cursor {

@@ -145,7 +145,7 @@ async function metricsOnly(tab) {
     await tab.see("console.anonymous.access");
     assert.match(await textOfAllScreens(tab), /The cluster is healthy.*orders/);
     await tab.go("");
-    await tab.see("Plots, hot spots and events are hidden");
+    await tab.see("Plots and hot spots are hidden");
     await tab.inspect("metrics-only");
 }
 

@@ -142,9 +142,9 @@ const quickBalancer = () =>
     );
 
 async function resetAppliesItsPreview(tab, cluster) {
-    await cluster.run("topic create bound -p 1");
-    await cluster.run("produce bound", lines(10, String));
-    await cluster.run("group seek binder bound --to 5 --yes");
+    await cluster.run("topic create bound -p 2");
+    await cluster.run("produce bound -p 0", lines(10, String));
+    await cluster.run("group seek binder bound --offsets 0=5 --yes");
     const committed = async () => (await cluster.get("group/offsets?id=binder")).items[0].committed;
     const preview = async (text) => {
         await tab.press("Preview");
@@ -153,14 +153,14 @@ async function resetAppliesItsPreview(tab, cluster) {
     };
     await tab.go("group?id=binder");
     await tab.press("Reset offsets");
-    await tab.fill({ "Reset to": "latest" });
-    await preview("skip 5 records");
-    await cluster.run("group seek binder bound --to 7 --yes");
+    await tab.fill({ "Reset to": "latest", Topic: "bound" });
+    await preview(/skip (at least )?5 records/);
+    await cluster.run("group seek binder bound --offsets 0=7 --yes");
     tab.expected = /status of 409/;
     await tab.button("Reset offsets", tab.dialog).click();
     await tab.see("have changed since the preview", tab.dialog);
-    await preview("skip 3 records");
-    await cluster.run("produce bound", lines(1000, String));
+    await preview(/skip (at least )?3 records/);
+    await cluster.run("produce bound -p 0", lines(1000, String));
     await tab.submit("Reset offsets");
     assert.equal(await committed(), 10);
     await tab.go("topics");
@@ -208,6 +208,8 @@ async function resetAndDelete(tab, cluster) {
     await omits(cluster, "group ls", /replayer/);
     await tab.go("events?search=replayer");
     await tab.see("was reset in partition 0 of replay from offset 100 to offset 70");
+    await tab.row("offset 100 to offset 70").getByText("Details").first().click();
+    await tab.see("partition: 0, offset: 70, former offset: 100");
     await tab.inspect("events-of-a-group");
     await cluster.run("topic delete replay --yes");
 }

@@ -101,6 +101,7 @@ async function rights(tab, cluster) {
 
     await cluster.run("consume salaries -G shop.billing -c 1");
     await eventually(async () => assert.deepEqual(await lags(), []));
+    await tab.see("The lag leaves out the topics that you may not describe");
     await cluster.run("group delete-offsets shop.billing salaries --yes");
     await eventually(async () => assert.deepEqual([...new Set(await lags())], [7]));
 }

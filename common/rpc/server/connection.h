@@ -163,6 +163,7 @@ struct rpc_connection {
     bool parsing;             /* handlers are being called: requests stay in the pipeline until that is over */
     bool blocked;             /* no more is read or parsed before an answer has left */
     bool server_session;      /* `session` is a server's, so the connection may use the reserves of memory */
+    bool has_committed;       /* see rpc_request_is_first_commit */
     bool stale_metadata;      /* see rpc_server_mark_metadata_stale */
     void *upgraded;           /* not Kafka's protocol: see struct rpc_upgrade */
     void *session;

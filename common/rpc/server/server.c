@@ -520,6 +520,14 @@ void rpc_server_mark_metadata_stale(struct rpc_server *server)
     }
 }
 
+bool rpc_request_is_first_commit(const struct rpc_request *request)
+{
+    const bool first = !request->connection->has_committed;
+
+    request->connection->has_committed = true;
+    return first;
+}
+
 bool rpc_request_take_stale_mark(const struct rpc_request *request, struct string *software)
 {
     struct rpc_connection *connection = request->connection;

@@ -199,6 +199,8 @@ void rpc_server_mark_metadata_stale(struct rpc_server *server);
 /* Whether the request's connection has that mark, which this call removes. If so, *software is the name that the client
  * has given in ApiVersions (KIP-511), borrowed from the connection. On the connection's loop. */
 bool rpc_request_take_stale_mark(const struct rpc_request *request, struct string *software);
+/* True for the first request of a connection for which it is called. On the connection's loop. */
+bool rpc_request_is_first_commit(const struct rpc_request *request);
 /* Closes all connections; `done` is called when the last is gone and every handler has completed its requests. */
 void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), void *context);
 /* After `done`. */

@@ -160,6 +160,19 @@ void list_queues(struct request *request)
     respond_list(request, request_catalog(request)->survey->queues, STRING_NULL);
 }
 
+/* The coordinator leaves such topics out without a word, so only the survey knows of them. */
+static bool has_hidden_topics(struct request *request, struct string id)
+{
+    const struct group_row *surveyed =
+        request->viewer.acls != NULL ? survey_group(request_catalog(request)->survey, id) : NULL;
+    bool hidden = false;
+
+    for (size_t i = 0; surveyed != NULL && i < surveyed->topics.count; i++) {
+        hidden = hidden || !acl_view_allows(request->viewer.acls, ACL_DESCRIBE, ACL_TOPIC, surveyed->topics.items[i]);
+    }
+    return hidden;
+}
+
 void get_group(struct request *request)
 {
     struct json_writer *json = request->json;
@@ -176,6 +189,7 @@ void get_group(struct request *request)
     json_name(json, "group");
     row_write(&group_rows, &group.row, &request->viewer, json);
     json_member_string(json, "assignor", group.assignor.size > 0 ? group.assignor : STRING_NULL);
+    json_member_bool(json, "partial", has_hidden_topics(request, group.row.id));
     json_name(json, "members");
     json_begin_array(json);
     for (int32_t i = 0; i < group.members.count; i++) {

@@ -142,7 +142,10 @@ int64_t value_integer(struct request *request, const struct json_value *value, c
     int64_t number = 0;
     const bool parsed = value != NULL && json_integer(value, &number) == STATUS_OK;
 
-    return value == NULL && presence == OPTIONAL ? bounds.absent : check_integer(request, parsed, number, name, bounds);
+    if (value == NULL ? presence == OPTIONAL : presence == NULLABLE && value->kind == JSON_NULL) {
+        return bounds.absent;
+    }
+    return check_integer(request, parsed, number, name, bounds);
 }
 
 size_t value_count(struct request *request, const struct json_value *value, const char *name, enum json_kind kind,

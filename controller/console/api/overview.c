@@ -295,7 +295,7 @@ static void write_lists(const struct overview *overview)
         {"lagging_groups", survey->groups, "known_lag_seconds", HOT_SPOTS, SIGHT_USER},
         {"fullest_disks", disks_of(request), "used_percent", HOT_SPOTS, SIGHT_CLUSTER},
         {"busiest_clients", survey->client_totals, "bytes_per_second", HOT_SPOTS, SIGHT_CLUSTER},
-        {"events", events_of(request, EVENTS_SHOWN), NULL, EVENTS_SHOWN, SIGHT_CLUSTER},
+        {"events", events_of(request, EVENTS_SHOWN), NULL, EVENTS_SHOWN, SIGHT_USER},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {

@@ -27,6 +27,7 @@ static const char *view_of(struct string kind)
 
 static struct event_row row_of(const struct cluster_event *event, const struct image *image, struct arena *arena)
 {
+    const bool names_resource = event->topic.size > 0 || event->group.size > 0;
     struct event_row row = {.id = event->id,
                             .time = event->time_ms,
                             .severity = event->warning ? STRING("warning") : STRING("info"),
@@ -35,7 +36,8 @@ static struct event_row row_of(const struct cluster_event *event, const struct i
                             .user = text_or_null(event->principal),
                             .address = text_or_null(event->address),
                             .client_id = text_or_null(event->client_id),
-                            .link = string_of(view_of(event->kind))};
+                            .details = text_or_null(event->details),
+                            .link = string_of(names_resource ? "none" : view_of(event->kind))};
 
     if (event->node >= 0) {
         row.link = STRING("node");
@@ -57,6 +59,7 @@ struct table *event_rows_read(const struct image *image, const struct viewer *vi
     struct event_cursor cursor = event_cursor_begin(image, INT64_MAX, 0);
     struct cluster_event event;
 
+    table->incomplete = event_log_complete_since_ms(image) > 0;
     while (table->count < limit && event_cursor_next(&cursor, &dataset->arena, &event)) {
         if (event_show_to(&event, viewer->acls)) {
             const struct event_row row = row_of(&event, image, &dataset->arena);

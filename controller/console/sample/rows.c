@@ -156,6 +156,7 @@ static const struct column event_columns[] = {
     COLUMN(event, user, NAME, USER),
     COLUMN(event, address, NAME, USER),
     COLUMN(event, client_id, NAME, USER),
+    COLUMN(event, details, NAME, USER),
     COLUMN(event, link, TEXT, USER),
     COLUMN(event, target, TEXT, USER),
     {0},

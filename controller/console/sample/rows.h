@@ -23,6 +23,7 @@ struct event_row {
     struct string user; /* null if nobody has asked for it, like the next two */
     struct string address;
     struct string client_id;
+    struct string details; /* JSON; may be null */
     struct string link;
     struct string target;
 };

@@ -26,20 +26,37 @@ static void commit_refuse(struct rpc_request *request, int16_t error)
 
 static void commit_run(struct group_request *group, int16_t error)
 {
-    struct offset_commit_request *body = group->request->body;
-
-    if (error == ERROR_NONE && body->generation_id_or_member_epoch < 0 && !body->copied) {
-        body->reset = body->reset || string_starts_with(group->request->client_id, STRING(ADMIN_CLIENT_PREFIX));
-        error = offset_resets_examine(group->coordinator, body, group->request->response);
-        if (body->reset) {
-            rpc_audit_note_change(group->request);
-        }
-    }
     if (error != ERROR_NONE) {
         commit_refuse(group->request, error);
         return;
     }
-    group_coordinator_commit(group->coordinator, body, -1, -1, &group->wait);
+    group_coordinator_commit(group->coordinator, group->request->body, -1, -1, &group->wait);
+}
+
+static void reset_run(struct group_request *group, int16_t error)
+{
+    struct offset_commit_request *body = group->request->body;
+
+    if (error == ERROR_NONE) {
+        error = offset_resets_examine(group->coordinator, body, group->request->response);
+    }
+    if (body->reset) {
+        rpc_audit_note_change(group->request);
+    }
+    commit_run(group, error);
+}
+
+/* Kafka's protocol does not mark a reset. A tool connects for it, whereas a consumer that is no member of its group
+ * commits again and again, also backwards if another one shares the group. */
+static bool may_be_reset(const struct rpc_request *request)
+{
+    struct offset_commit_request *body = request->body;
+
+    if (body->generation_id_or_member_epoch >= 0 || body->copied) {
+        return false;
+    }
+    body->reset = body->reset || body->checked || string_starts_with(request->client_id, STRING(ADMIN_CLIENT_PREFIX));
+    return rpc_request_is_first_commit(request) || body->reset;
 }
 
 void offset_commit_prepare(struct rpc_request *request, const struct image *image, bool by_id,
@@ -100,7 +117,7 @@ void handle_offset_commit(struct rpc_request *request)
         offset_commit_prepare(request, image, request->version >= 10, &body->topics[i], &response->topics[i]);
     }
     if (commit_has_any(response)) {
-        group_request_start(request, body->group_id, NULL, commit_run);
+        group_request_start(request, body->group_id, NULL, may_be_reset(request) ? reset_run : commit_run);
     } else {
         rpc_request_complete(request);
     }

@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 import clients
+import wire
 from api_client import Api
 from cluster import MILLRACE, UP_SECONDS, Cluster, await_equal, wait_until
 from guarded_cluster import ACL_TOPIC, DESCRIBE, NODE, GuardedCluster, grant
@@ -48,6 +49,9 @@ class Site:
     def reset(self, group, **body):
         return self.api.must('POST', '/group/offsets', body, id=group)
 
+    def apply(self, group, **body):
+        self.reset(group, **body, apply=True, previewed=previewed(self.reset(group, **body)))
+
     def await_undoable(self, group):
         wait_until('the reset in the history', HANG_SECONDS,
                    lambda: self.api.get('/group/last-reset', id=group)['undoable'])
@@ -84,6 +88,7 @@ def changes_name_their_resources_and_former_values(site):
             [(config['name'], config['former']) for config in deleted['details'][0]['configs']]))
     expect('the kinds of the group', ['offsets_reset', 'group_deleted'],
            [event['kind'] for event in site.events('--group', 'billing')])
+    expect('the events of a prefix', site.events('--topic', 'orders'), site.events('--topic', 'ord*'))
     expect('the events of an hour ago', [], site.events('--until', '1h'))
     expect('the events of the last hour', site.events('--topic', 'orders'),
            site.events('--topic', 'orders', '--from', '1h'))
@@ -110,10 +115,10 @@ def an_undo_restores_the_former_state_or_is_refused(site):
     undo = {'to': 'undo', 'apply': True}
     site.fill('wide', 600, 100)
     site.run('group', 'seek', 'partial', 'wide', '--offsets', '1=40', '--yes')
-    site.reset('partial', to='latest', topic='wide', apply=True)
+    site.apply('partial', to='latest', topic='wide')
     expect('the partitions with offsets', 600, len(site.offsets('partial')))
     site.await_undoable('partial')
-    site.reset('partial', **undo)
+    site.apply('partial', to='undo')
     expect('the offsets', {1: 40}, site.offsets('partial'))
 
     site.run('group', 'seek', 'partial', 'wide', '--offsets', '1=70', '--yes')
@@ -128,6 +133,37 @@ def an_undo_restores_the_former_state_or_is_refused(site):
     site.run('group', 'delete', 'partial', '--yes')
     site.await_last('group partial was deleted')
     site.api.refuses(409, 'NO_RESET', 'POST', '/group/offsets', undo, id='partial')
+
+
+def each_undo_goes_further_back_within_one_topic(site):
+    site.fill('steps', 1, 100)
+    for offset in ('50', '0', '100'):
+        site.run('group', 'seek', 'walker', 'steps', '--offsets', '0=' + offset, '--yes')
+    site.await_last('group walker was reset in partition 0 of steps from offset 0 to offset 100')
+    for former, offset in ((100, 0), (0, 50)):
+        site.apply('walker', to='undo')
+        site.await_last(f'a reset of group walker was undone in partition 0 of steps from offset {former} to offset '
+                        f'{offset}')
+    site.await_undoable('walker')
+    site.run('topic', 'delete', 'steps', '--yes')
+    site.fill('steps', 1, 50)
+    site.run('consume', 'steps', '--group', 'walker', '-e')
+    site.api.refuses(409, 'NO_RESET', 'POST', '/group/offsets', {'to': 'undo'}, id='walker')
+
+
+def only_the_first_commit_of_a_connection_may_be_a_reset(site):
+    site.fill('cached', 1, 100)
+    site.run('group', 'seek', 'cache', 'cached', '--to', '90', '--yes')
+    for offsets in ((80, 70, 75, 60), (65, 50)):
+        with wire.Connection(site.cluster.bootstrap) as connection:
+            for offset in offsets:
+                connection.ask('OffsetCommit', 2, group_id='cache', generation_id_or_member_epoch=-1, member_id='',
+                               retention_time_ms=-1, topics=[{'name': 'cached', 'partitions': [
+                                   {'partition_index': 0, 'committed_offset': offset, 'committed_metadata': ''}]}])
+    site.run('group', 'seek', 'cache', 'cached', '--to', '1', '--yes')
+    await_equal('the resets', [(None, 90), (90, 80), (50, 1)], lambda: [
+        (event['details'][0].get('former_offset'), event['details'][0]['offset'])
+        for event in site.events('--group', 'cache')])
 
 
 def a_reset_of_a_queue_says_that_it_is_final(site):
@@ -242,8 +278,9 @@ def run(suite):
                      str(cluster_port())], UP_SECONDS)
             site = Site(cluster)
             for test in (changes_name_their_resources_and_former_values, a_reset_applies_its_preview_once,
-                         an_undo_restores_the_former_state_or_is_refused, a_reset_of_a_queue_says_that_it_is_final,
-                         a_reset_without_controllers_is_recorded_later):
+                         an_undo_restores_the_former_state_or_is_refused, each_undo_goes_further_back_within_one_topic,
+                         only_the_first_commit_of_a_connection_may_be_a_reset,
+                         a_reset_of_a_queue_says_that_it_is_final, a_reset_without_controllers_is_recorded_later):
                 suite.test(test.__name__, lambda test=test: test(site))
         finally:
             cluster.dev('down')

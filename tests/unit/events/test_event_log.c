@@ -85,6 +85,7 @@ static void events_are_read_in_the_order_of_their_records(void **state)
     add(*state, EVENTS_OF_NODES, 20, "d");
     expect_texts(*state, NULL, 0, "dcba");
     expect_texts(*state, NULL, 40, "ca");
+    assert_int_equal(event_log_complete_since_ms(((struct image_maker *)*state)->image), 0);
 }
 
 static void events_expire_and_a_retention_of_zero_keeps_none(void **state)
@@ -132,6 +133,7 @@ static void a_flood_displaces_only_the_oldest_events_of_its_origin(void **state)
         }
         assert_true(string_is(event.text, "rare"));
         assert_in_range(size, MIB * 9 / 10, MIB);
+        assert_in_range(event_log_complete_since_ms(maker->image), 2, next - 1);
     }
 }
 

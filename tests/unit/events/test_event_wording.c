@@ -29,7 +29,7 @@ static void expect_change(const char *api, const char *resources, const char *te
     struct buffer description = {0};
 
     arena_init(&arena, SIZE_MAX / 2);
-    buffer_append_format(&description, "{'principal':'User:alice','api':'%s','resources':[%s]}", api, resources);
+    buffer_append_format(&description, "{'client_id':'app-1-admin','api':'%s','resources':[%s]}", api, resources);
     for (size_t i = 0; i < description.size; i++) {
         description.data[i] = description.data[i] == '\'' ? '"' : description.data[i];
     }
@@ -62,6 +62,10 @@ static void routine_work_is_no_event(void **state)
     expect_change("OffsetCommit", "{'type':'Topic','name':'a','partition':2,'group':'g','offset':5,'former_offset':5}",
                   "");
     expect_change("DeleteRecords", "{'type':'Topic','name':'app-count-repartition','partition':0,'offset':5}", "");
+    expect_change("DeleteRecords",
+                  "{'type':'Topic','name':'app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-1-topic','partition':0,'offset':5},"
+                  "{'type':'Topic','name':'orders','partition':0,'offset':5}",
+                  "records of partition 0 of orders were deleted before offset 5");
     expect_change("IncrementalAlterConfigs", "{'type':'MirrorLink','name':'east','operation':'note','topic':'a'}", "");
     expect_change("IncrementalAlterConfigs",
                   "{'type':'Group','name':'jobs','configs':[{'name':'errors.deadletterqueue.resolved',"
@@ -104,6 +108,28 @@ static void a_large_reset_is_split_and_loses_no_partition(void **state)
         }
     }
     assert_int_equal(next, 3000);
+    buffer_deinit(&text);
+    arena_deinit(&arena);
+}
+
+static void a_huge_request_counts_what_it_does_not_name(void **state)
+{
+    struct arena arena;
+    struct event_list list = {.arena = &arena};
+    struct buffer text = {0};
+
+    (void)state;
+    arena_init(&arena, SIZE_MAX / 2);
+    buffer_append_format(&text, "{\"api\":\"DeleteTopics\",\"resources\":[");
+    for (int i = 0; i < 10000; i++) {
+        buffer_append_format(&text, "%s{\"name\":\"t%d\"}", i > 0 ? "," : "", i);
+    }
+    buffer_append_format(&text, "]}");
+    change_events_add(&list, (struct string){(const char *)text.data, text.size}, 1);
+    assert_in_range(list.count, 2500, 3500);
+    assert_true(string_equal(list.events[list.count - 1].text,
+                             arena_format(&arena, "the same DeleteTopics request made %zu more changes, which are not "
+                                          "listed", 10001 - list.count)));
     buffer_deinit(&text);
     arena_deinit(&arena);
 }
@@ -162,6 +188,7 @@ int main(void)
         cmocka_unit_test(each_changed_resource_is_named),
         cmocka_unit_test(routine_work_is_no_event),
         cmocka_unit_test(a_large_reset_is_split_and_loses_no_partition),
+        cmocka_unit_test(a_huge_request_counts_what_it_does_not_name),
         cmocka_unit_test(a_stopped_reassignment_is_told_from_a_finished_one),
     };
 

@@ -381,7 +381,8 @@ static void dump_names_values_and_hides_secrets(void **state)
     assert_true(string_is((struct string){(const char *)fixture->first_text.data, fixture->first_text.size},
                           "resources=[{resource_type=2 resource_name=\"t\" configs=[{name=\"password\" "
                           "config_operation=0 value=(secret)}]}] validate_only=false "
-                          "mirror_changes=[] mirror_task=[] tier_change=[] session_id=\"\" session_value=(secret)"));
+                          "mirror_changes=[] mirror_task=[] tier_change=[] session_id=\"\" session_value=(secret) "
+                          "events=[]"));
 }
 
 /* What a version cannot carry: each of these must stop the process. */

@@ -406,6 +406,23 @@ static void incremental_alter_configs(struct change *change)
 
 /* --- topics and partitions --- */
 
+/* The history gets the numbers that the defaults have led to. `result` may be NULL, or that of another topic. */
+static void topic_shape(const struct change *change, const struct create_topics_request_topics *topic,
+                        const struct create_topics_response_topics *result)
+{
+    const bool assigned = topic->assignments_count > 0;
+    int32_t partitions = assigned ? topic->assignments_count : topic->num_partitions;
+    int32_t factor = assigned ? topic->assignments[0].broker_ids_count : topic->replication_factor;
+
+    if (change->before != NULL && result != NULL && result->num_partitions > 0 &&
+        string_equal(result->name, topic->name)) {
+        partitions = result->num_partitions;
+        factor = result->replication_factor;
+    }
+    json_member_number(change->json, "partitions", partitions);
+    json_member_number(change->json, "replication_factor", factor);
+}
+
 static void create_topics(struct change *change)
 {
     const struct create_topics_request *body = change->body;
@@ -416,11 +433,9 @@ static void create_topics(struct change *change)
     }
     EACH(topic, body->topics) {
         if (change_resource(change, "Topic", topic->name)) {
-            json_member_number(change->json, "partitions",
-                               topic->assignments_count > 0 ? topic->assignments_count : topic->num_partitions);
-            json_member_number(change->json, "replication_factor",
-                               topic->assignments_count > 0 ? topic->assignments[0].broker_ids_count
-                                                            : topic->replication_factor);
+            topic_shape(change, topic, response->topics_count == body->topics_count
+                                           ? &response->topics[topic - body->topics]
+                                           : NULL);
             change_list(change, "configs");
             EACH_DETAIL(change, entry, topic->configs) {
                 config(change, (struct configured){CONFIG_TOPIC, topic->name}, entry->name, 0, entry->value);

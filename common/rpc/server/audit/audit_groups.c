@@ -66,6 +66,9 @@ static void offset_commit(struct change *change)
             if (change_partition(change, topic->name, item->partition_index)) {
                 audit_record_string(change->record, "group", body->group_id);
                 reset_offsets(change, item->committed_offset, item->former_offset);
+                if (body->undoes) {
+                    json_member_bool(change->json, "undo", true);
+                }
             }
         }
     }

@@ -71,13 +71,31 @@ static bool add_undo(const struct cluster_event *event, struct arena *arena, str
     return true;
 }
 
-/* The events of one request are adjacent among those of its group. */
+/* Offsets of an earlier topic of the name mean nothing in the present one. */
+static bool is_created_since(struct request *request, const struct cluster_event *reset)
+{
+    struct event_cursor cursor = event_cursor_begin(request->loop.image, INT64_MAX, 0);
+    const struct arena_mark mark = arena_mark(request->arena);
+    struct cluster_event event;
+    bool created = false;
+
+    event_cursor_restrict(&cursor, EVENTS_OF_CONTROLLERS);
+    while (!created && event_cursor_next(&cursor, request->arena, &event) && event.id > reset->id) {
+        created = string_is(event.kind, EVENT_TOPIC_CREATED) && string_equal(event.topic, reset->topic);
+        arena_rewind(request->arena, &mark);
+    }
+    return created;
+}
+
+/* The events of one request are adjacent among those of its group. Each undo cancels the reset before it. */
 static bool collect_undo(struct request *request, struct string group, struct last_reset *reset, struct buffer *moves)
 {
     struct event_cursor cursor = event_cursor_begin(request->loop.image, INT64_MAX, 0);
     struct arena_mark mark = arena_mark(request->arena);
     struct cluster_event event;
-    int32_t parts = 0;
+    struct string checked_topic = STRING_NULL;
+    int32_t parts_left = 0;
+    int undone = 0;
 
     event_cursor_restrict(&cursor, EVENTS_OF_NODES);
     while (event_cursor_next(&cursor, request->arena, &event)) {
@@ -85,17 +103,29 @@ static bool collect_undo(struct request *request, struct string group, struct la
             arena_rewind(request->arena, &mark);
             continue;
         }
-        if (!string_is(event.kind, EVENT_OFFSETS_RESET) || (parts > 0 && event.time_ms != reset->time_ms) ||
-            !event_show_to(&event, request->viewer.acls) ||
-            reset_finality(request->loop.image, false, event.topic) != NULL ||
-            !add_undo(&event, request->arena, moves)) {
+        const bool is_undo = string_is(event.kind, EVENT_RESET_UNDONE);
+
+        if ((!is_undo && !string_is(event.kind, EVENT_OFFSETS_RESET)) ||
+            (parts_left > 0 && event.time_ms != reset->time_ms)) {
             return false;
         }
         reset->time_ms = event.time_ms;
         reset->principal = event.principal;
-        if (++parts == event.parts) {
+        parts_left = (parts_left > 0 ? parts_left : event.parts) - 1;
+        if (is_undo || undone > 0) {
+            undone += parts_left > 0 ? 0 : is_undo ? 1 : -1;
+            continue;
+        }
+        if (!event_show_to(&event, request->viewer.acls) ||
+            reset_finality(request->loop.image, false, event.topic) != NULL ||
+            (!string_equal(event.topic, checked_topic) && is_created_since(request, &event)) ||
+            !add_undo(&event, request->arena, moves)) {
+            return false;
+        }
+        if (parts_left == 0) {
             return true;
         }
+        checked_topic = event.topic;
         mark = arena_mark(request->arena);
     }
     return false;

@@ -33,8 +33,8 @@ struct last_reset {
     struct offset_moves undo; /* from the offsets of the reset to the former ones */
 };
 
-/* In the request's arena. False: the last change of the group's offsets is no reset that the caller may read and undo,
- * or the history has only a part of it. */
+/* In the request's arena. False: the last change of the group's offsets that was not undone is no reset that the
+ * caller may read and undo, or the history has only a part of it. */
 bool last_reset_find(struct request *request, struct string group, struct last_reset *reset);
 
 #endif

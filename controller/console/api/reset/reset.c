@@ -162,6 +162,7 @@ static void commit(struct request *request, const struct reset *reset)
                                          .member_id = STRING(""),
                                          .reset = true,
                                          .checked = true,
+                                         .undoes = reset->undoes,
                                          .topics = arena_need(request->arena, reset->count + 1, sizeof(*body.topics))};
     const struct offset_commit_response *response;
 

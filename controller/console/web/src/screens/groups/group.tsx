@@ -116,6 +116,9 @@ export function GroupScreen({ id }: { id: string }) {
                 {(detail) => (
                     <>
                         <Numbers detail={detail} />
+                        {detail.partial && (
+                            <Notice tone="warn">The lag leaves out the topics that you may not describe.</Notice>
+                        )}
                         {lagCaveats(detail.group) && <Notice tone="info">{lagCaveats(detail.group)}</Notice>}
                         {detail.group.type !== "share" && <LagHistory id={id} />}
                         <Tabs tabs={TABS} current={tab} href={(next) => href(["group"], { id, tab: next })} />

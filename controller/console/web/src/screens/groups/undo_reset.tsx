@@ -43,7 +43,7 @@ function UndoDialog({ id, reset, onClose }: { id: string; reset: Schema<"LastRes
     );
 }
 
-/** The button, if the last change of the group's offsets by an operator was a reset. */
+/** The button, if the last change of the group's offsets by an operator was a reset that still stands. */
 export function UndoReset({ id, refusal }: { id: string; refusal: string | undefined }) {
     const { data } = useResource(source("/group/last-reset", { query: { id } }));
     if (!data || data.time === null) return null;

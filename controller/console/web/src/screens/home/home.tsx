@@ -86,16 +86,16 @@ export function Home() {
                     {overview.tiering && <Tiering totals={overview.tiering} />}
                     {refusal ? (
                         <Notice tone="info">
-                            Plots, hot spots and events are hidden. <Text value={refusal} />
+                            Plots and hot spots are hidden. <Text value={refusal} />
                         </Notice>
                     ) : (
                         <>
                             <Plots />
                             <Work work={overview.work} />
                             <HotSpots overview={overview} />
-                            <RecentEvents events={overview.events} />
                         </>
                     )}
+                    {(!refusal || overview.events.length > 0) && <RecentEvents events={overview.events} />}
                 </>
             )}
         </Loaded>

@@ -42,10 +42,7 @@ function Undelete({ topic, onClose }: Props & Closable) {
             action={undelete}
             onClose={onClose}
         >
-            <p>
-                The topic returns with its settings and the {messagesOf(topic)} that had been uploaded. Later messages
-                are lost.
-            </p>
+            <p>The topic returns with its settings and the {messagesOf(topic)} that the store has.</p>
             {topic.backup_incomplete && !result && (
                 <Notice tone="warn">Its last backup was not complete, so its newest messages may be lost.</Notice>
             )}
