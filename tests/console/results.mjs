@@ -129,8 +129,8 @@ async function deadLetters(tab, cluster) {
     await cluster.run("consume faxes --queue -c 1 --ack reject");
     await eventually(async () => assert.equal((await described()).dead, 1));
     assert.equal((await post("dead-letter?id=faxes&partition=0&offset=5", { value: "again" })).status, 200);
-    const entries = async () => (await cluster.run("config get group faxes -o json")).match(/:0:\d:/g);
-    await eventually(async () => assert.deepEqual([...new Set(await entries())], [":0:5:"]));
+    const entries = async () => (await cluster.run("config get group faxes -o json")).match(/:0+:\d:/g);
+    await eventually(async () => assert.deepEqual([...new Set(await entries())], [":00:5:"]));
 }
 
 async function manyColumns(tab, cluster) {

@@ -78,7 +78,7 @@ function route({ path: [first = "", second, tab], params }: Address): Route | un
         reassignments: { title: "Reassignments", screen: <Reassignments />, needs: "Describe" },
         balancer: { title: "Balancer", screen: <Balancer />, needs: "Describe" },
         quorum: { title: "Quorum", screen: <Quorum /> },
-        events: { title: "Events", screen: <Events /> },
+        events: { title: "Events", screen: <Events />, needs: "details" },
         users: { title: "Users", screen: <Users />, needs: "Describe" },
         acls: { title: "ACLs", screen: <Acls />, needs: "Describe" },
         "acls/test": { title: "Test access", screen: <AclTester />, needs: "Describe" },
