@@ -192,7 +192,8 @@ def main():
         sys.exit(str(error))
     # Parts are compared within the messages that contain them. Kafka lacks those that our own tags carry.
     messages = [message for message in messages if '_parts.' not in os.path.basename(message.place) and
-                not os.path.basename(message.place).startswith(('baselines.', 'mirror.', 'server_setup.', 'tier.'))]
+                not os.path.basename(message.place).startswith(
+                    ('baselines.', 'events.', 'mirror.', 'server_setup.', 'tier.'))]
     shares = [message for message in messages if 'share_state_records.' in os.path.basename(message.place)]
     groups = [message for message in messages if 'group_records.' in os.path.basename(message.place)]
     transactions = [message for message in messages if 'transaction_records.' in os.path.basename(message.place)]

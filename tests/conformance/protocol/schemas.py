@@ -33,9 +33,9 @@ def built(name):
 def samples():
     """The program that prints them, from any build folder that has it: it comes with the tests."""
     program = SAMPLES or built('wire_samples')
-    # Kafka has no classes for the structures of mirroring, tiered storage and the baselines of groups.
+    # Kafka has no classes for the structures of events, mirroring, tiered storage and the baselines of groups.
     lines = [line for line in command([program], COMPARE_SECONDS).splitlines(keepends=True)
-             if not line.startswith(('Mirror', 'ServerSetup', 'Setup', 'Tier', 'TopicBaseline'))]
+             if not line.startswith(('ClusterEvent', 'Mirror', 'ServerSetup', 'Setup', 'Tier', 'TopicBaseline'))]
     protocol = [line for line in lines if line.split(' ', 1)[0].endswith(('Request', 'Response'))]
     # Requests and responses through the newest client; records of the metadata log are in a jar of 4.3.1.
     for which, part in (('client', protocol), ('tools', sorted(set(lines) - set(protocol)))):
