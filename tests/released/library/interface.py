@@ -162,10 +162,12 @@ def value_paths(value: Any, prefix: str = "") -> Iterator[str]:
 
 def json_fields(cluster: Nodes, wanted: Facts) -> Found:
     segment = cluster.file(f"data/node-1/orders-0/{0:020}.log")
+    cluster.run("config", "set", "cluster", "log.deletion.paused=true")  # so that status has a problem to show
     for subject in (subject for subject in wanted if subject.startswith("JSON of ")):
         words = [segment if word == "SEGMENT" else word for word in subject.split()[2:]]
         lines = cluster.run(*words, check=False).stdout.splitlines()
         yield subject, value_paths([json.loads(line) for line in lines])
+    cluster.run("config", "set", "cluster", "log.deletion.paused=false")
 
 
 def chart(source: Path) -> Found:
