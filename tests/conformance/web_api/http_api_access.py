@@ -77,7 +77,8 @@ def a_user_without_rights_sees_nothing(cluster):
             concrete = path[len('/api/v1'):].replace('{topic}', 'secret').replace('{node}', str(NODE))
             code, result = alice.ask('GET', concrete, id=group)
             expect(f'{concrete}: {code} {result}', True, code == 403 or 'secret' not in json.dumps(result))
-    for path in ('/series', '/events', '/disks', '/clients', '/users', '/acls', '/quotas', '/quorum', '/reassignments',
+    expect('the subjects of her events', {'open'}, set(alice.column('/events', 'target')) - {'shared'})
+    for path in ('/series', '/disks', '/clients', '/users', '/acls', '/quotas', '/quorum', '/reassignments',
                  f'/nodes/{NODE}/settings', '/mirrors', '/mirrors/old', '/mirrors/old/topics',
                  '/mirrors/old/partitions', '/acls/export'):
         alice.refuses(403, 'CLUSTER_AUTHORIZATION_FAILED', 'GET', path)
