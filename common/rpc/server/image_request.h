@@ -12,8 +12,9 @@
 
 /* Calls `look` with the image as it is now: here and now if the request is about few `things` (topics, partitions,
  * settings), else on a worker. `look` ends with rpc_request_complete, or with rpc_request_run_on for what is to be done
- * on the request's own loop; beside the image it sees only what the request carries and what nobody changes. `image` is
- * borrowed for `look`: an answer that shows parts of it holds it on its own. On the request's own loop. */
+ * on the request's own loop; beside the image it sees only what the request carries and what nobody changes, which
+ * excludes the loop's clock. `image` is borrowed for `look`: an answer that shows parts of it holds it on its own. On
+ * the request's own loop. */
 void rpc_request_look(struct rpc_request *request, const struct image *image, size_t things,
                       void (*look)(struct rpc_request *request, const struct image *image));
 

@@ -139,12 +139,13 @@ static void tiering_plan(struct rpc_request *request, const struct image *image)
 
 /* --- whole copies --- */
 
+/* May run on a worker, which must not read the loop's clock, so `handler_state` points to the time of the request. */
 static void report_copies(struct rpc_request *request, const struct image *image)
 {
     struct tier_report *report = tier_report_in(request);
     const struct config *config = shard_of_request(request)->service->config;
     const bool *named = tiering_named_topics(request, image);
-    const int64_t now_ms = env_wall_ms(shard_of_request(request)->env);
+    const int64_t now_ms = *(const int64_t *)request->handler_state;
     const bool latest_only = ((const struct describe_cluster_request *)request->body)->tier_query->latest_only;
 
     report->backups = arena_need(&request->arena, image_topic_count(image) + 1, sizeof(*report->backups));
@@ -356,6 +357,10 @@ void describe_tiering(struct rpc_request *request)
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, image_partition_count(shard->image), report_undeleted);
     } else if (query->copies) {
+        int64_t *now_ms = arena_need(&request->arena, 1, sizeof(*now_ms));
+
+        *now_ms = env_wall_ms(shard->env);
+        request->handler_state = now_ms;
         rpc_request_hold_back(request);
         rpc_request_look(request, shard->image, (image_partition_count(shard->image) * COPY_LIST_MAX) + request->named,
                          report_copies);
