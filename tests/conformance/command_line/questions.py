@@ -147,7 +147,8 @@ def a_lower_replication_factor_is_no_loss(site, cluster):
     wait_until('the console to know the nodes', HANG_SECONDS,
                lambda: len(json.loads(http_get(cluster, 'controller', '/api/v1/nodes'))['items']) == 3)
     site.run('topic', 'create', 'shrunk', '-p', '12', '-r', '3')
-    wait_until('the event of the creation', HANG_SECONDS, lambda: 'topic shrunk was created' in events())
+    wait_until('the event of the creation', HANG_SECONDS,
+               lambda: 'topic shrunk was created with 12 partitions' in events())
     site.run('move', 'apply', '-', text=site.run('move', 'plan', 'shrunk', '--replicas', '2'))
     wait_until('an event', HANG_SECONDS,
                lambda: any('shrunk' in text and 'replica' in text for text in events()))
