@@ -86,7 +86,7 @@ async function withoutRights(tab) {
     await tab.go("topics/prices");
     await tab.see("This needs the right Read on this topic");
     await tab.button("Delete").click({ force: true });
-    await tab.see("This needs the right Delete on this topic");
+    await tab.toast("This needs the right Delete on this topic");
     assert.equal(await tab.dialog.count(), 0);
     await tab.inspect("refused");
     tab.expected = /status of 40[34]/;
@@ -135,7 +135,7 @@ async function readOnly(tab) {
     await tab.see("an order");
     await tab.see("Read-only");
     await tab.button("Produce").click({ force: true });
-    await tab.see("console.anonymous.access");
+    await tab.toast("console.anonymous.access");
     assert.equal(await tab.dialog.count(), 0);
 }
 

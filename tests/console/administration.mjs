@@ -128,7 +128,7 @@ async function balancer(tab, cluster) {
     assert.equal(await tab.row("payroll").count(), 0);
     assert.match(await cluster.run("balance status"), /^payroll +1 +3 +every available node/m);
     await tab.button("Pause").click({ force: true });
-    await tab.see("This needs the right AlterConfigs on the cluster");
+    await tab.toast("This needs the right AlterConfigs on the cluster");
     tab.expected = /status of 401/; // the screen may poll once more after the logout
     await tab.press("Log out victor");
 

@@ -26,6 +26,8 @@ export const closeBrowser = () => launched?.close();
 /** A browser tab on one cluster's console. */
 class Tab {
     problems = [];
+    /** The toasts that have appeared and that `toast` has not yet found, oldest first. */
+    toasts = [];
     /** Matches the console errors that the test provokes: Chromium logs every response that is an error. */
     expected = /^$/;
 
@@ -46,11 +48,28 @@ class Tab {
     }
 
     go = (address) => this.page.goto(new URL(`#/${address}`, this.cluster.url).href);
-    /** Waits for visible text; a string may be part of an element's text. */
-    see = (text, within = this.page) => within.getByText(text).filter({ visible: true }).first().waitFor();
+    /** Waits for visible text outside a toast; a string may be part of an element's text. */
+    see = (text, within = this.page) =>
+        within
+            .getByText(text)
+            .and(this.page.locator(":not(.toast, .toast *)"))
+            .filter({ visible: true })
+            .first()
+            .waitFor();
     button = (name, within = this.page) => within.getByRole("button", { name, exact: true }).first();
     press = (name, within) => this.button(name, within).click();
     row = (text) => this.main.locator("tbody tr").filter({ hasText: text });
+
+    /**
+     * Waits for a toast that contains `text`, and drops it and the earlier ones from the list. The page itself reports
+     * each toast, because on a busy machine one can expire before the test looks for it.
+     */
+    toast = (text, tone) =>
+        eventually(() => {
+            const index = this.toasts.findIndex((one) => one.text.includes(text) && (!tone || one.tone === tone));
+            assert.ok(index >= 0, `no toast says "${text}"; there were ${JSON.stringify(this.toasts)}`);
+            this.toasts.splice(0, index + 1);
+        });
 
     async fill(fields, within = this.dialog) {
         for (const [label, value] of Object.entries(fields)) {
@@ -114,6 +133,17 @@ async function findViolations() {
     return violations.map(({ id, nodes: [first] }) => `${id}: ${first.html} ${first.failureSummary}`);
 }
 
+/** Runs in the page, before its scripts. */
+function watchToasts() {
+    let previous;
+    new MutationObserver(() => {
+        const toast = document.querySelector(".toast");
+        const shown = toast && { text: toast.textContent, tone: toast.classList[1] };
+        if (shown && JSON.stringify(shown) !== JSON.stringify(previous)) window.reportToast(shown);
+        previous = shown;
+    }).observe(document, { subtree: true, childList: true, characterData: true });
+}
+
 /** Runs in the page. */
 const findOverflows = () =>
     [document.documentElement, ...document.querySelectorAll("dialog, .card")]
@@ -130,6 +160,8 @@ export const inTab = (getCluster, test) => async () => {
         await context.route(/\/console\.(js|css)$/, (route) => route.fulfill({ path: file(route) }));
     }
     const tab = new Tab(await context.newPage(), cluster);
+    await tab.page.exposeFunction("reportToast", (toast) => void tab.toasts.push(toast));
+    await tab.page.addInitScript(watchToasts);
     try {
         await test(tab, cluster);
         assert.deepEqual(tab.problems, []);

@@ -56,7 +56,7 @@ async function produce(tab, cluster) {
     await tab.fill({ Key: "ada", Value: '{"name": "Ada"}', Headers: "origin=console\nx=a=b", Partition: "2" });
     await tab.inspect("produce");
     await tab.submit("Produce");
-    await tab.see("Produced to partition 2 at offset 0");
+    await tab.toast("Produced to partition 2 at offset 0");
     await tab.see('{"name": "Ada"}', tab.main);
     await tab.press("Produce");
     await tab.dialog.getByLabel("Null value").check();

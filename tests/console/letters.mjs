@@ -32,7 +32,7 @@ async function sharedTopic(tab, cluster) {
     await tab.inspect("queues-shared");
     await tab.press("Return the dead letters of mails");
     await tab.submit("Return");
-    await tab.see("Returned 2 dead letters, 0 remaining.");
+    await tab.toast("Returned 2 dead letters, 0 remaining.");
     await expectDead("0", "2");
     assert.equal(await cluster.run("consume mails -e"), "mails-1\nmails-2\nmails-1\nmails-2\n");
 

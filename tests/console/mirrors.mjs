@@ -31,7 +31,7 @@ async function promoteOneTopic(tab, cluster) {
     await tab.see("2 partitions");
     await tab.press("Promote");
     await tab.submit("Promote");
-    await tab.see("Promoted topic payments");
+    await tab.toast("Promoted topic payments");
     await cluster.run("produce payments", "written here\n");
 }
 

@@ -4,7 +4,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inTab } from "./browser.mjs";
 import { eventually, lazy, startCluster } from "./cluster.mjs";
-import { warns } from "./rules.mjs";
 import { lines } from "./world.mjs";
 
 const confirmed = (name) => ({ "Type the name to confirm": name });
@@ -27,7 +26,7 @@ async function deletedAtSource(tab, cluster) {
     await tab.see("This makes 1 mirror writable", tab.dialog);
     await tab.inspect("outcomes-promote");
     await tab.submit("Promote");
-    await warns(tab, "The source has deleted 1 topic");
+    await tab.toast("The source has deleted 1 topic", "warn");
 
     await tab.go("mirrors");
     await tab.see("Deleted at the source", tab.row(/^all/));
@@ -74,7 +73,7 @@ async function emptyWithWarning(tab, cluster) {
     await tab.go("topics/drafts");
     await tab.press("Empty");
     await tab.submit("Empty topic", confirmed("drafts"));
-    await warns(tab, "The store may lack some of its messages");
+    await tab.toast("The store may lack some of its messages", "warn");
 }
 
 async function undeleteWithoutLastBackup(tab, cluster) {
@@ -86,7 +85,7 @@ async function undeleteWithoutLastBackup(tab, cluster) {
     await tab.press("Undelete notes");
     await tab.inspect("outcomes-undelete");
     await tab.press("Undelete", tab.dialog);
-    await tab.see("backup before the deletion of notes was not complete");
+    await tab.toast("backup before the deletion of notes was not complete");
 }
 
 /** The controller's file has the default interval of an hour. */

@@ -66,7 +66,7 @@ async function decoding(tab, cluster) {
     await fill(cluster, "hamlets", [{ value: binary([0, 0, 0, 0, 20, 2], "A", [2]) }]);
     await tab.go("topics/hamlets");
     await exported(tab, {});
-    await tab.see("1 message can be decoded in more than one way");
+    await tab.toast("1 message can be decoded in more than one way");
     await tab.go("topics/hamlets?message=0-0");
     await tab.see("it may also be an integer", tab.dialog);
     await tab.inspect("records-ambiguous");
@@ -186,7 +186,7 @@ async function exporting(tab, cluster) {
     await tab.inspect("records-export");
     await tab.press("Cancel", tab.dialog);
     const json = await exported(tab, {});
-    await tab.see("Exported 4 messages.");
+    await tab.toast("Exported 4 messages.");
     assert.doesNotMatch(json.replaceAll("\n", ""), /[\p{Cc}\u2028]/u);
     await cluster.run("topic create restored -p 1");
     await cluster.run("produce restored -J", json);
@@ -195,7 +195,7 @@ async function exporting(tab, cluster) {
     assert.match(csv, /^partition,offset,time,key,value,headers,transaction\r\n0,0,20[\d:.T-]+Z,/);
     assert.ok(csv.includes(`,"'=1+1","'@SUM(A1),""x""\r\nnext",`) && csv.includes('"base64:/wAK"'));
     assert.equal((await exported(tab, { "Messages at most": "1" })).split("\n").length, 2);
-    await tab.see("more messages may match");
+    await tab.toast("more messages may match");
 }
 
 async function editingAndEmptying(tab, cluster) {

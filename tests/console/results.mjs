@@ -216,7 +216,7 @@ async function reasonsAndBrokenJson(tab, cluster) {
     }
     await tab.inspect("results-broken-json");
     await tab.press("Return anyway", form);
-    await tab.see("Returned to telegrams, partition 0, offset 2.");
+    await tab.toast("Returned to telegrams, partition 0, offset 2.");
 }
 
 async function unusualKeys(tab, cluster) {

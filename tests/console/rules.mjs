@@ -25,9 +25,6 @@ const asAdmin = (test) =>
         await test(tab, cluster);
     });
 
-/** Waits for a toast that is marked as a warning. */
-export const warns = (tab, text) => tab.page.locator(".toast.warn").filter({ hasText: text }).waitFor();
-
 async function testOfPattern(tab, cluster) {
     const refusal = "one resource, not All, any or a pattern";
     tab.expected = /status of 400/;
@@ -60,7 +57,7 @@ async function warningsOfNames(tab) {
         await tab.press("Add ACL");
         await tab.fill({ Rule: "deny" });
         await tab.submit("Add ACL", { User, "Resource name": "orders" });
-        await warns(tab, warning);
+        await tab.toast(warning, "warn");
     }
     await tab.inspect("rules-acl-warning");
     await tab.go("users");
@@ -70,7 +67,7 @@ async function warningsOfNames(tab) {
     ]) {
         await tab.press("Create user");
         await tab.submit("Save user", { Name, Password: PASSWORD, "Password again": PASSWORD });
-        await warns(tab, warning);
+        await tab.toast(warning, "warn");
     }
 }
 
@@ -115,8 +112,9 @@ async function quotaNames(tab, cluster) {
     ]) {
         await tab.press("Set quota");
         await tab.submit("Save quota", { User, Produce: "1000" });
-        await warns(tab, "without surrounding spaces");
+        await tab.toast("without surrounding spaces", "warn");
         await eventually(async () => assert.equal((await quotasOf(cluster, name)).producer_byte_rate, 1000));
+        await tab.page.reload(); // the next toast has the same text, so it could not be told from this one
     }
     await cluster.run(["quota", "set", "user:User:hal ", "produce=1000"]);
     assert.equal((await quotasOf(cluster, "hal")).producer_byte_rate, 1000);
@@ -195,12 +193,12 @@ async function moveToFencedNode(tab, cluster) {
     await tab.go("topics/moved/partitions");
     await tab.press("Move partition 0");
     await tab.submit("Start reassignment", { Replicas: "3, 1" });
-    const warning = await tab.page.locator(".toast").textContent();
+    await tab.toast("Node 3 is fenced", "warn");
     await tab.go("reassignments");
     await tab.press("Stop moved-0");
     await tab.submit("Stop moving");
     await tab.see("No reassignments");
-    assert.deepEqual([await replicas(), /Node 3 is fenced/.test(warning)], [[2, 1], true]);
+    assert.deepEqual(await replicas(), [2, 1]);
 }
 
 async function firstVersion(tab, cluster) {

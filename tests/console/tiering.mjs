@@ -34,7 +34,7 @@ async function deleteAndUndelete(tab, cluster) {
     await tab.inspect("tiering-deleted");
     await tab.press("Undelete orders");
     await tab.submit("Undelete", { Name: "again" });
-    await tab.see("Undeleted topic again");
+    await tab.toast("Undeleted topic again");
     assert.equal((await cluster.run("consume again --from beginning --exit")).trim().split("\n").length, 300);
     await tab.press("Delete");
     await tab.dialog.getByLabel("Erase it from the store at once").check();
@@ -52,7 +52,7 @@ async function emptyAndRestore(tab, cluster) {
     await tab.press("Empty");
     await tab.see("They can be restored", tab.dialog);
     await tab.submit("Empty topic", confirmed("ledger"));
-    await tab.see("To get the messages back");
+    await tab.toast("To get the messages back");
     await tab.go("topics/ledger/backups");
     const row = tab.main.getByRole("row").filter({ hasText: "empty-" });
     await row.first().waitFor();
@@ -60,7 +60,7 @@ async function emptyAndRestore(tab, cluster) {
     await row.first().getByRole("button").click();
     await tab.see("A new topic gets the 70 offsets of empty-", tab.dialog);
     await tab.submit("Restore");
-    await tab.see("Topic ledger-old is being restored.");
+    await tab.toast("Topic ledger-old is being restored.");
     await cluster.run("status --wait");
     assert.equal((await cluster.run("consume ledger-old --from beginning --exit")).trim().split("\n").length, 70);
 }
