@@ -3,37 +3,10 @@
 
 #include "cli/client/configs.h"
 #include "cli/client/offsets.h"
+#include "cli/produce/topic_checks.h"
 #include "common/acl/acl.h"
 #include "common/base/memory.h"
 #include "common/client/keys/recent_keys.h"
-#include "wire/metadata.h"
-
-#define RIGHTS_VERSION_MIN 8
-#define RIGHTS_TIMEOUT_MS 2000
-
-/* A user who may only write must not leave a denied fetch in the audit log with every command. Without a
- * response, all rights are assumed, because the keys must not go unchecked for that. */
-static uint32_t topic_rights(struct produce *produce)
-{
-    struct metadata_request_topics topic = {.name = produce->routes.topic};
-    const struct metadata_request request = {
-        .topics = &topic, .topics_count = 1, .include_topic_authorized_operations = true};
-    const struct kafka_call call = {.route = {.kind = KAFKA_TO_ANY_NODE},
-                                    .key = API_METADATA,
-                                    .version_min = RIGHTS_VERSION_MIN,
-                                    .version_max = VERSION_ANY,
-                                    .request = &request,
-                                    .timeout_ms = RIGHTS_TIMEOUT_MS};
-    struct reply reply;
-
-    (void)session_call(produce->session, call, &reply);
-    const struct metadata_response *body = reply_body(&reply);
-    const uint32_t rights =
-        body != NULL && body->topics_count == 1 ? (uint32_t)body->topics->topic_authorized_operations : UINT32_MAX;
-
-    reply_deinit(&reply);
-    return rights;
-}
 
 /* Reads the recent keys, or adds older ones to them. It has connections of its own, because a fetch over the quota
  * would hold up the records behind it. False after an error line. */
@@ -153,7 +126,10 @@ int32_t key_placement_choose(struct key_placement *placement, struct produce *pr
     if (key.size > 0 && !placement->asked) {
         placement->asked = true;
         placement->has_partitioner = property_options_get(&produce->cli->given, "partitioner") != NULL;
-        placement->rights = arguments_has(&produce->cli->arguments, "no-key-check") ? 0 : topic_rights(produce);
+        /* A user who may only write must not leave a denied fetch in the audit log with every command. Without a
+         * response, all rights are assumed, because the keys must not go unchecked for that. */
+        placement->rights =
+            arguments_has(&produce->cli->arguments, "no-key-check") ? 0 : topic_rights(produce, UINT32_MAX);
         if ((placement->rights & 1U << ACL_READ) != 0 && !read_sample(placement, produce)) {
             produce->hopeless = true;
         }

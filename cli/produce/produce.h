@@ -30,6 +30,8 @@ struct produce {
     int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
     bool too_large;       /* a leader has refused a batch for its size */
     size_t message_size_max; /* the topic's max.message.bytes; 0: unknown */
+    uint32_t rights;         /* for topic_rights; valid once `rights_known` is set */
+    bool rights_known;
     /* Called for each acknowledged batch; may be NULL. */
     void (*acknowledged)(struct produce *produce, const struct producer_batch *batch);
 };

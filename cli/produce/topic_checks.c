@@ -23,13 +23,16 @@ struct value_forms {
     size_t plain;
 };
 
-static bool is_allowed(struct produce *produce, unsigned operation)
+uint32_t topic_rights(struct produce *produce, uint32_t assumed)
 {
     struct metadata_request_topics topic = {.name = produce->routes.topic};
     const struct metadata_request request = {
         .topics = &topic, .topics_count = 1, .include_topic_authorized_operations = true};
     struct reply reply;
 
+    if (produce->rights_known) {
+        return produce->rights;
+    }
     (void)session_call(produce->session,
                        (struct kafka_call){.route = {.kind = KAFKA_TO_ANY_NODE},
                                            .key = API_METADATA,
@@ -39,11 +42,16 @@ static bool is_allowed(struct produce *produce, unsigned operation)
                                            .timeout_ms = CHECK_TIMEOUT_MS},
                        &reply);
     const struct metadata_response *body = reply_body(&reply);
-    const uint32_t operations =
-        body != NULL && body->topics_count == 1 ? (uint32_t)body->topics->topic_authorized_operations : 0;
 
+    produce->rights_known = body != NULL && body->topics_count == 1;
+    produce->rights = produce->rights_known ? (uint32_t)body->topics->topic_authorized_operations : assumed;
     reply_deinit(&reply);
-    return (operations & 1U << operation) != 0;
+    return produce->rights;
+}
+
+static bool is_allowed(struct produce *produce, unsigned operation)
+{
+    return (topic_rights(produce, 0) & 1U << operation) != 0;
 }
 
 bool topic_check_settings(struct produce *produce, bool keyed)
@@ -57,8 +65,7 @@ bool topic_check_settings(struct produce *produce, bool keyed)
     }
     const struct describe_configs_response_results *result =
         configs_describe(node, RESOURCE_TOPIC, produce->routes.topic, keys, ARRAY_COUNT(keys), &reply);
-    const struct string policy = result != NULL ? configs_value(result, keys[1].data) : STRING_NULL;
-    const bool compacted = policy.size > 0 && memmem(policy.data, policy.size, "compact", strlen("compact")) != NULL;
+    const bool compacted = result != NULL && configs_has_policy(result, "compact");
 
     produce->message_size_max = result != NULL ? (size_t)int64_max(configs_number(result, keys[0].data), 0) : 0;
     reply_deinit(&reply);

@@ -6,6 +6,9 @@
 #include "cli/produce/produce.h"
 #include "cli/schemas/schemas.h"
 
+/* A bit for each operation that the user may apply to the topic, or `assumed` if no node responds. A response is kept
+ * for later calls. */
+uint32_t topic_rights(struct produce *produce, uint32_t assumed);
 /* For input that is held back. Sets produce->message_size_max, and keeps the batches below it. False after an error
  * line if the topic is compacted and the records are not `keyed`. */
 bool topic_check_settings(struct produce *produce, bool keyed);
