@@ -1,10 +1,10 @@
 /* See change_wording.h. A text is a clause in the past tense without its actor, who is a field of the event. */
 #include "common/events/change_wording.h"
 
+#include "common/metadata/dead_letter_owner.h"
+
 #include <inttypes.h>
 
-/* It changes with each dead letter that is handled, which would soon fill the history. */
-#define RESOLVED_LETTERS_CONFIG "errors.deadletterqueue.resolved"
 #define FIRST_TEXT(member) event_member_text(change->items[0], member)
 #define FIRST_NUMBER(member) event_member_number(change->items[0], member, -1)
 #define ITEMS(element, object, member)                                                                                 \
@@ -65,7 +65,8 @@ static bool say_configs(const struct json_value *item, struct buffer *text)
         const bool same = !edits_list && json_find(config, "former") != NULL && string_equal(value, former) &&
                           !string_is(value, "[hidden]");
 
-        if (same || string_is(event_member_text(config, "name"), RESOLVED_LETTERS_CONFIG)) {
+        /* The list of resolved dead letters changes with each one that is handled, and would soon fill the history. */
+        if (same || string_is(event_member_text(config, "name"), GROUP_CONFIG_RESOLVED_LETTERS)) {
             continue;
         }
         say(text, any ? "; " : ": ", event_member_text(config, "name"), "");

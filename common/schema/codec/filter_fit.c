@@ -6,7 +6,7 @@
 struct string filter_incomparable_field(const struct filter *filter)
 {
     for (size_t i = 0; filter != NULL && i < filter->count; i++) {
-        if ((filter->findings[i] & (MET_TEXT | MET_NUMBER | MET_BOOLEAN | MET_TIME | MET_OBJECT)) != 0) {
+        if ((filter->findings[i] & MET_MISMATCH) != 0) {
             return filter->comparisons[i].field;
         }
     }
