@@ -34,15 +34,15 @@ static void read_previewed(struct request *request, struct reset *reset)
 {
     const struct json_value *list = json_find(request->body, "previewed");
     const struct bounds offsets = {0, INT64_MAX, UNKNOWN};
+    const size_t count = value_count(request, list, "previewed", JSON_ARRAY, PREVIEWED_MAX);
 
-    if (value_count(request, list, "previewed", JSON_ARRAY, PREVIEWED_MAX) == 0) {
+    if (count == 0) {
         if (list != NULL) {
             (void)request_invalid(request, "previewed has no partitions.");
         }
         return;
     }
-    reset->moves.items = arena_need(request->arena, value_count(request, list, "previewed", JSON_ARRAY, PREVIEWED_MAX),
-                                    sizeof(*reset->moves.items));
+    reset->moves.items = arena_need(request->arena, count, sizeof(*reset->moves.items));
     for (const struct json_value *item = list->first;
          item != NULL && value_has_only(request, item, "topic partition committed new_offset"); item = item->next) {
         reset->moves.items[reset->moves.count++] = (struct offset_move){
