@@ -50,7 +50,7 @@ extended="$extended $release lintian qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
 extended="$extended clang-tidy-22 shellcheck node-typescript"
 # The browser of tests/console, and the fonts of its screenshots.
-extended="$extended chromium fonts-inter fonts-dejavu-core"
+extended="$extended chromium-headless-shell fonts-inter fonts-dejavu-core"
 # What builds the container image without a daemon, and runs it.
 container="buildah runc"
 extended="$extended $container"

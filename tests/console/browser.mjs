@@ -13,10 +13,11 @@ export const NARROW = { width: 400, height: 800 };
 const option = (name) => process.argv.includes(name);
 let launched;
 
+// The full browser renders its own toolbars for every test, even when it is headless, which doubles the CPU time.
 const browser = lazy(async () => {
-    const onPath = process.env.PATH.split(delimiter).map((folder) => join(folder, "chromium"));
+    const onPath = process.env.PATH.split(delimiter).map((folder) => join(folder, "chromium-headless-shell"));
     const executablePath = process.env.CHROMIUM ?? onPath.find((path) => existsSync(path));
-    assert.ok(executablePath, "chromium is missing: deploy/packages.sh extended installs it");
+    assert.ok(executablePath, "chromium-headless-shell is missing: deploy/packages.sh extended installs it");
     launched = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
     return launched;
 });
