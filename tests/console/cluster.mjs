@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const MILLRACE = resolve(process.env.MILLRACE ?? join(ROOT, "build/release/bin/millrace"));
 const FIRST_PORT = 23_000;
-/** Only a hang takes this long. */
-export const TIMEOUT_MS = Number(process.env.CONSOLE_TIMEOUT_MS ?? 30_000);
+/** Only a hang takes this long. test_console.py passes the limit of the harness. */
+export const TIMEOUT_MS = Number(process.env.CONSOLE_TIMEOUT_MS);
 
 const clusters = [];
 const background = new Set();

@@ -1,11 +1,12 @@
 """Runs each browser test of driver.mjs as a step."""
 import json
+import os
 import pathlib
 import socket
 import subprocess
 
 import pytest
-from suite import Failure
+from suite import HANG_SECONDS, Failure
 
 
 @pytest.fixture
@@ -13,7 +14,9 @@ def driver(pytestconfig):
     """The connection to the driver, which stops its clusters and exits when that closes."""
     ours, theirs = socket.socketpair()
     words = ['node', pathlib.Path(__file__).with_name('driver.mjs'), *pytestconfig.option.driver_flags]
-    with subprocess.Popen(words, stdin=theirs) as process, ours, ours.makefile('rw', encoding='utf-8') as channel:
+    environment = {'CONSOLE_TIMEOUT_MS': str(HANG_SECONDS * 1000), **os.environ}
+    with (subprocess.Popen(words, stdin=theirs, env=environment) as process, ours,
+          ours.makefile('rw', encoding='utf-8') as channel):
         theirs.close()
         yield channel
     assert process.returncode == 0
