@@ -72,6 +72,21 @@ class Tab {
             this.toasts.splice(0, index + 1);
         });
 
+    /**
+     * Opens `address` with the page's clock paused, and advances the clock until `locator` is visible. A test of a
+     * duration uses that clock, so its result does not depend on the speed of the machine.
+     */
+    async goPaused(address, locator) {
+        const { clock } = this.page;
+        await clock.install({ time: 0 });
+        await clock.pauseAt(Date.now());
+        await this.go(address);
+        await eventually(async () => {
+            await clock.runFor(50);
+            assert.ok(await locator.isVisible(), `${locator} is not visible`);
+        });
+    }
+
     async fill(fields, within = this.dialog) {
         for (const [label, value] of Object.entries(fields)) {
             const field = within.getByLabel(label, { exact: true });

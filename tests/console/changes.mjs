@@ -68,13 +68,7 @@ async function produce(tab, cluster) {
 /** A toast appears within a frame of the moment at which the previous one expires. */
 async function toastStays(tab) {
     const { clock } = tab.page;
-    await clock.install({ time: 0 });
-    await clock.pauseAt(Date.now());
-    await tab.go("topics/customers");
-    await eventually(async () => {
-        await clock.runFor(50);
-        assert.ok(await tab.button("Empty").isVisible());
-    });
+    await tab.goPaused("topics/customers", tab.button("Empty"));
     const toast = tab.page.locator(".toast");
     const show = () => tab.button("Empty").dispatchEvent("click");
     await show();

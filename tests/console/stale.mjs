@@ -1,11 +1,11 @@
 // Old data looks old: silent and slow controllers, lost servers, and the remedies of problems.
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 import { inTab } from "./browser.mjs";
 import { eventually, lazy, startCluster } from "./cluster.mjs";
 
-/** Five seconds, and one for a busy machine. */
-const STALE_WITHIN_MS = 6000;
+const STALE_WITHIN_MS = 5000;
+/** The tests advance the page's paused clock by this much at a time. */
+const STEP_MS = 100;
 
 const three = lazy(async () => {
     const cluster = await startCluster("--controllers 3 --nodes 3");
@@ -26,13 +26,27 @@ export async function whileStopped(cluster, test) {
     }
 }
 
+/** Advances the page's clock until `notice` is visible, and fails if the last response has become too old before. */
+async function expectNoticeInTime(tab, notice) {
+    let ageMs = 0;
+    tab.page.on("response", () => {
+        ageMs = 0;
+    });
+    for (; !(await notice.isVisible()); ageMs += STEP_MS) {
+        assert.ok(ageMs < STALE_WITHIN_MS, `no notice appears within ${ageMs} ms of the last response`);
+        await tab.page.clock.runFor(STEP_MS);
+    }
+}
+
 async function stoppedController(tab, cluster) {
     const alert = tab.page.getByRole("alert");
-    await tab.go("");
-    await tab.see("The cluster is healthy");
+    const consolesLoaded = tab.page.waitForResponse(/api\/v1\/quorum/);
+    await tab.goPaused("", tab.main.getByText("The cluster is healthy"));
     await tab.see("3 / 3");
+    await consolesLoaded;
     await whileStopped(cluster, async () => {
-        await alert.getByText("Controller 101, which serves this page, does not").waitFor({ timeout: STALE_WITHIN_MS });
+        await expectNoticeInTime(tab, alert.getByText("Controller 101, which serves this page, does not"));
+        await tab.page.clock.resume();
         await tab.see("The cluster was healthy");
         assert.doesNotMatch(await tab.main.innerText(), /3 \/ 3/);
         assert.deepEqual(await alert.getByRole("link").allInnerTexts(), ["controller 102", "controller 103"]);
@@ -44,26 +58,60 @@ async function stoppedController(tab, cluster) {
     await alert.waitFor({ state: "detached" });
 }
 
-/** Counts how often the page turns stale or fresh while each list of topics takes `delayMs`. */
-async function changesWhileSlow(tab, delayMs, durationMs) {
-    await tab.page.route(/api\/v1\/topics/, (route) => sleep(delayMs).then(() => route.continue().catch(() => {})));
-    let changes = 0;
-    for (let stale = false, end = Date.now() + durationMs; Date.now() < end; await sleep(50)) {
-        const now = await tab.page.getByText("This is the state of").isVisible();
-        changes += Number(now !== stale);
-        stale = now;
+/** Delays the lists of topics on the page's paused clock. Other responses take no time on that clock. */
+class SlowTopics {
+    #nowMs = 0;
+    #delayMs = 0;
+    /** The time at which each delayed request is due. */
+    #held = new Map();
+    #inFlight = [];
+
+    constructor(page) {
+        this.page = page;
     }
-    return changes;
+
+    start = () =>
+        this.page.route(/api\/v1/, (route) => {
+            const delayMs = route.request().url().includes("/topics") ? this.#delayMs : 0;
+            if (delayMs > 0) this.#held.set(route, this.#nowMs + delayMs);
+            else this.#send(route);
+        });
+
+    /** Playwright sends the requests that are still held. */
+    stop = () => this.page.unrouteAll();
+
+    #send(route) {
+        const finished = route.continue().then(async () => (await route.request().response()).finished());
+        this.#held.delete(route);
+        this.#inFlight.push(finished.catch(() => {})); // the end of the test aborts some
+    }
+
+    /** Counts how often the page turns stale or fresh while each list of topics takes `delayMs`. */
+    async countChanges(delayMs, durationMs) {
+        this.#delayMs = delayMs;
+        let changes = 0;
+        for (let stale = false, endMs = this.#nowMs + durationMs; this.#nowMs < endMs; this.#nowMs += STEP_MS) {
+            for (const [route, dueMs] of this.#held) if (dueMs <= this.#nowMs) this.#send(route);
+            await Promise.all(this.#inFlight.splice(0));
+            await this.page.clock.runFor(STEP_MS);
+            const shown = await this.page.getByText("This is the state of").isVisible();
+            changes += Number(shown !== stale);
+            stale = shown;
+        }
+        return changes;
+    }
 }
 
 async function slowResponses(tab) {
-    await tab.go("topics");
-    await tab.row("orders").waitFor();
-    assert.equal(await changesWhileSlow(tab, 1500, 8000), 0);
-    assert.equal(await changesWhileSlow(tab, 6000, 16_000), 1);
+    const slow = new SlowTopics(tab.page);
+    await slow.start();
+    await tab.goPaused("topics", tab.row("orders"));
+    assert.equal(await slow.countChanges(1500, 8000), 0);
+    assert.equal(await slow.countChanges(6000, 16_000), 1);
     await tab.see("The response is late");
+    await tab.page.clock.resume();
     await tab.inspect("late-response");
-    await tab.page.unrouteAll();
+    await slow.stop();
     await tab.page.getByText("This is the state of").waitFor({ state: "detached" });
 }
 
