@@ -133,7 +133,8 @@ repeat_failures() {
         # A conformance suite repeats its failures at its end, and the cause is usually in their last lines.
         { grep -ahs -A 25 '^repeated: ' "$logs/$suite.log" ||
             grep -ahsE -A 8 '^FAIL| FAILED|error: ' "$logs/$suite.log"; } |
-            grep -avE ': ok \(|^ok  |^--$|^ *$|^[0-9]+ passed' | head -n 26 | cut -c 1-200 | sed 's/^/    /'
+            grep -avE ': ok \(|^ok  |^--$|^ *$|^[0-9]+ passed' | cut -c 1-1400 | fold -w 200 | head -n 40 |
+            sed 's/^/    /'
     done <"$logs/failed.txt"
 }
 

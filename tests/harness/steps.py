@@ -38,6 +38,12 @@ def keep_logs(item):
     return f'the logs are in {folder}'
 
 
+def callers(failure):
+    """The line that tells a step's waits apart, since they share their helpers and so their messages."""
+    frames = traceback.extract_tb(failure.__traceback__)[1:]
+    return 'at ' + ', '.join(f'{os.path.basename(frame.filename)}:{frame.lineno}' for frame in reversed(frames))
+
+
 class SelectionDone(BaseException):
     """Ends a part after its selected steps. It is not an Exception, so the part only runs its clean-up."""
 
@@ -96,7 +102,7 @@ class Steps:
         except Skip as skip:
             outcome, details = 'skipped', (self.item.location[0], 0, str(skip))
         except Failure as failure:
-            failures.append(str(failure))
+            failures += [callers(failure), str(failure)]
         except Exception:
             failures.append(traceback.format_exc())
         try:

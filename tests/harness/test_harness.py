@@ -129,6 +129,17 @@ def test_lanes_report_every_outcome(run):
     assert '\none/passes: ok' in output and '\none: failed' in output
 
 
+def test_a_failure_names_the_lines_that_led_to_it(run):
+    output = run('''
+        def wait():
+            raise Failure('too late')
+
+        def test_part(steps):
+            steps.test('waits', lambda: wait())
+        ''', failed=1)
+    assert re.search(r'\n    at test_inner.py:11, test_inner.py:14\n    too late\n', output)
+
+
 def test_the_shares_divide_the_parts(run):
     suite = '''
         @pytest.mark.parts('a', 'b', 'c', 'd', 'e', always=['b'])

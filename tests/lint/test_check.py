@@ -99,6 +99,11 @@ class Parts(Tree):
         self.assertIn("tests/released/run.sh build/debug/bin\n", self.calls)
         self.assertRegex(output, r"\nreleased +7 passed, 2 failed ")
 
+    def test_a_repeated_failure_keeps_the_end_of_a_long_line(self) -> None:
+        output = self.check("hostile", code=1, behaviour=(
+            "*hostile/run.sh*) printf 'repeated: %0990d the cause\\n0 passed, 1 failed\\n' 0; exit 1 ;;"))
+        self.assertIn("the cause", output.partition("failed: hostile")[2])
+
     def test_wrong_arguments_are_refused(self) -> None:
         for words in (["nothing"], ["long", "smoke"], ["smoke", "long"]):
             self.check(*words, code=2)
