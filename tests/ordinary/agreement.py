@@ -26,7 +26,7 @@ def console_overview(site):
 def disagreement(prometheus, site, wanted):
     """None if all name the same problems, among them `wanted`, and say Healthy only without one. Otherwise their
     views. Prometheus cannot know what only a client sees, nor what an active controller exports if there is none."""
-    status = json.loads(site.attempt('status', '--controllers', site.controllers, '-o', 'json').stdout or '{}')
+    status = json.loads(site.poll('status', '--controllers', site.controllers, '-o', 'json').stdout or '{}')
     overview = console_overview(site)
     alerts = prometheus.alerts(site)
     views = {'status': {problem['name'] for problem in status.get('problems', []) if problem['severity'] != 'notice'},

@@ -1,4 +1,5 @@
 """The mistakes of docs/runbooks/mistake.md. Each is made on the primary, and returns the function that undoes it."""
+import json
 import time
 
 from cluster import await_equal, wait_until
@@ -24,12 +25,18 @@ def start_offsets(site):
 
 
 def removals(site):
-    return [removal['name'] for removal in describe(site)['backup']['removals']]
+    """Oldest first, as (name, offsets). Records that expire within an hour of a removal can join its name."""
+    return [(removal['name'], removal['offsets']) for removal in reversed(describe(site)['backup']['removals'])]
+
+
+def mirror_verdict(site, topic):
+    mirrors = json.loads(site.poll('mirror', 'status', '-o', 'json').stdout or '{}').get('topics', [])
+    return next((mirror['verdict'] for mirror in mirrors if mirror['name'] == topic), None)
 
 
 def restore(team, words):
     """Returns the committed records of each partition that the command restores from the transactional topic."""
-    done = team.primary.attempt(*words, seconds=90)  # the store may only just have returned
+    done = team.primary.attempt(*words)
     expect(f'the exit code after {done.stderr}', 0, done.returncode)
     partitions = team.primary.json('topic', 'describe', RESTORED, '--offsets')['topics'][0]['partitions']
     read = team.workload.read(team.primary, [[RESTORED, one['partition'], one['end_offset']] for one in partitions])
@@ -63,7 +70,7 @@ def forget_until_now(team):
 
 
 def emptied_topic(team):
-    done = team.primary.attempt('topic', 'empty', TRANSACTIONAL, '--yes', seconds=60)
+    done = team.primary.attempt('topic', 'empty', TRANSACTIONAL, '--yes')
     words = printed_command(done, 'topic restore')
     starts = start_offsets(team.primary)
 
@@ -87,7 +94,7 @@ def mistyped_retention(team):
         primary.run('config', 'unset', 'topic', TRANSACTIONAL, 'retention.ms', '--yes')
         team.workload.progress()
         expect_restored(team, [('topic', 'restore', TRANSACTIONAL, '--removal', name, '--as', RESTORED)
-                               for name in reversed(removals(primary)) if name not in earlier], starts)
+                               for name, offsets in removals(primary) if (name, offsets) not in earlier], starts)
         await_equal('the retention of the standby', False,
                     lambda: 'retention.ms' in team.standby.run('config', 'get', 'topic', TRANSACTIONAL))
         forget_until_now(team)
@@ -100,12 +107,17 @@ def deleted_topic(team):
     primary.run('topic', 'create', name, '-p', 1, '-r', 2, '--config=remote.backup.enable=true',
                 '--config=min.insync.replicas=1')  # a later mistake may keep one of its replicas down for long
     await_equal('the mirror', True, lambda: name in standby.topics())
-    deleted = primary.attempt('topic', 'delete', name, '--yes', seconds=40).returncode == 0
+
+    def delete():
+        return primary.attempt('topic', 'delete', name, '--yes').returncode == 0
+
+    deleted = delete()
 
     def undo():
         if not deleted:  # the store was down, so the topic is still there
-            primary.run_until_done('topic', 'delete', name, '--yes')
-        standby.await_healthy(accepts=lambda output: name in output)  # a notice
+            wait_until('the deletion', HANG_SECONDS, delete)
+        await_equal('the mirror of the deleted topic', 'deleted', lambda: mirror_verdict(standby, name))
+        standby.await_healthy()
         primary.run('topic', 'undelete', name)
         primary.run('produce', name, input=name)
         team.later_topics.append(name)

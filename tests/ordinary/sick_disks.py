@@ -15,7 +15,7 @@ UNTIL_HEALED_MS = 3_600_000
 
 def names_problem(site, name, machine):
     """Whether `status` has this problem about the machine's disk."""
-    done = site.attempt('status', '-o', 'json')
+    done = site.poll('status', '-o', 'json')
     problems = json.loads(done.stdout or '{}').get('problems', [])
     return any(problem['name'] == name and str(machine.path) in problem['message'] for problem in problems)
 
@@ -89,7 +89,7 @@ def slow_disk(team):
     with delayable_disk(team) as (machine, delay):
         delay(SYNC, 2000)
         expect_hand_over(team, machine, 'log_directory_slow')
-        team.primary.attempt('leader', 'prefer')
+        team.primary.poll('leader', 'prefer')
         time.sleep(2)  # idle replicas would rejoin at once
         expect('ISRs with the slow disk', 0, in_sync_count(team.primary, machine))
         expect_in('status', f'node {machine.node.settings["node.id"]} is slow', team.primary.attempt('status').stdout)

@@ -31,6 +31,7 @@ CONTROLLER_SETTINGS = dict([NO_PERIODIC_ELECTION.split('=')]) | {'metadata.log.m
 PERMANENT_NOTICES = ('members_not_verified',)  # the listeners are plaintext
 COMMAND_SECONDS = HANG_SECONDS - 10
 POLL_SECONDS = 0.3
+POLL_TIMEOUT_SECONDS = 10
 
 
 class Site(Cluster):
@@ -88,14 +89,19 @@ class Site(Cluster):
     def json(self, *words):
         return json.loads(self.run(*words, '-o', 'json'))
 
-    def attempt(self, *words, seconds=10):
+    def attempt(self, *words, seconds=COMMAND_SECONDS):
+        """Runs a command that may fail, and returns its CompletedProcess."""
         return subprocess.run(self.command_line(words, seconds), capture_output=True, text=True, check=False,
                               timeout=HANG_SECONDS, env=clean_environment())
+
+    def poll(self, *words):
+        """An attempt that gives up early, which a busy machine can cause. So no test may depend on a single one."""
+        return self.attempt(*words, seconds=POLL_TIMEOUT_SECONDS)
 
     def run_until_done(self, *words, accepts=lambda output: True):
         """Repeats a command until it exits with 0 and `accepts` its output."""
         deadline = time.monotonic() + HANG_SECONDS
-        while (done := self.attempt(*words)).returncode != 0 or not accepts(done.stdout):
+        while (done := self.poll(*words)).returncode != 0 or not accepts(done.stdout):
             for server in self.servers:
                 if server.process and not server.runs():
                     raise Failure('\n'.join([f'{server.name} of {self.name} has ended:', *server.lines()[-8:]]))

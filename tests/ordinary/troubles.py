@@ -89,7 +89,7 @@ def damaged_only_replica(team):
         path.write_bytes(path.read_bytes().replace(b'second', b'SECOND'))
     node.start()
     with firing(team, site, 'NoIntactReplica', 'DamageFound', problems=('no_intact_replica',),
-                meanwhile=lambda: site.attempt('log', 'scrub', '--wait')):
+                meanwhile=lambda: site.poll('log', 'scrub', '--wait')):
         site.run('topic', 'delete', 'single', '--yes')
         await_equal('the alerts', False, lambda: 'MillraceNoIntactReplica' in team.prometheus.firing(site))
         stop(node)  # DamageFound would last for the shortened hour
