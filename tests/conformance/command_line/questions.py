@@ -141,21 +141,28 @@ def idle_backups_stay_recent(site):
 
 
 def a_lower_replication_factor_is_no_loss(site, cluster):
-    def events():
-        return [row['text'] for row in json.loads(http_get(cluster, 'controller', '/api/v1/events'))['items']]
+    def events_after(text):
+        """The texts of the events that followed the one with this text. The API lists the newest first."""
+        texts = [row['text'] for row in json.loads(http_get(cluster, 'controller', '/api/v1/events'))['items']]
+        return texts[:texts.index(text)] if text in texts else []
 
-    wait_until('the console to know the nodes', HANG_SECONDS,
-               lambda: len(json.loads(http_get(cluster, 'controller', '/api/v1/nodes'))['items']) == 3)
+    def await_event(earlier, part):
+        wait_until(part, HANG_SECONDS, lambda: any(part in text for text in events_after(earlier)))
+
+    created, reassigned = 'topic shrunk was created with 12 partitions', '12 partitions of shrunk were reassigned'
+    # The controller compares the metadata once a second, so it omits the changes of a node or topic that is new to it.
+    # The event of the node's failure shows that a comparison has seen the topic.
+    await_event('controller 101 became active', 'node 3 came online')
     site.run('topic', 'create', 'shrunk', '-p', '12', '-r', '3')
-    wait_until('the event of the creation', HANG_SECONDS,
-               lambda: 'topic shrunk was created with 12 partitions' in events())
-    site.run('move', 'apply', '-', text=site.run('move', 'plan', 'shrunk', '--replicas', '2'))
-    wait_until('an event', HANG_SECONDS,
-               lambda: any('shrunk' in text and 'replica' in text for text in events()))
-    expect('events of lost replicas', [], [text for text in events() if 'lost an in-sync' in text])
-    wait_until('the event of the change', HANG_SECONDS, lambda: 'shrunk now has 2 replicas' in events())
     cluster.kill('node', 3)
-    wait_until('the event of a real loss', HANG_SECONDS, lambda: any('lost an in-sync' in text for text in events()))
+    await_event(created, 'node 3 was fenced')
+    cluster.restart('node', 3)
+    await_equal('the sizes of the ISRs', {3}, lambda: {len(one['isr']) for one in site.topic('shrunk')['partitions']})
+    site.run('move', 'apply', '-', text=site.run('move', 'plan', 'shrunk', '--replicas', '2'))
+    await_event(reassigned, 'shrunk now has 2 replicas')
+    expect('events of lost replicas', [], [text for text in events_after(reassigned) if 'lost an in-sync' in text])
+    cluster.kill('node', 3)
+    await_event(reassigned, 'lost an in-sync')
 
 
 def disk_says_when_it_is_full(site, cluster):
