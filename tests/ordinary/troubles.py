@@ -90,7 +90,7 @@ def damaged_only_replica(team):
     node.start()
     with firing(team, site, 'NoIntactReplica', 'DamageFound', problems=('no_intact_replica',),
                 meanwhile=lambda: site.poll('log', 'scrub', '--wait')):
-        site.run('topic', 'delete', 'single', '--yes')
+        site.run('topic', 'delete', 'single', '--purge', '--yes')  # a damaged log gets no last backup
         await_equal('the alerts', False, lambda: 'MillraceNoIntactReplica' in team.prometheus.firing(site))
         stop(node)  # DamageFound would last for the shortened hour
         node.start()
