@@ -76,7 +76,7 @@ class System:
 
 
 def the_first_five_minutes_work(system):
-    page = (system.prefix / 'share/doc/millrace/docs/local-cluster.md').read_text()
+    page = (system.prefix / 'share/doc/millrace/docs/tasks.md').read_text()
     blocks = page.split('\n## The first five minutes')[1].split('\n## ')[0].split('```')[1::2]
     # A member of a group reads until it is stopped.
     lines = system.shell(''.join(blocks).replace('--group readers', '--group readers --exit')).splitlines()

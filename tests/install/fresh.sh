@@ -52,7 +52,7 @@ within() {
 
 mkdir -p "$root/readme/install" "$root/readme/minutes"
 blocks Install "$root/readme/install" docs/installation.md
-blocks "The first five minutes" "$root/readme/minutes" docs/local-cluster.md
+blocks "The first five minutes" "$root/readme/minutes" docs/tasks.md
 # Before the manual's last block stops the cluster: records of all sizes, each to a partition that has been quiet.
 last=$(find "$root/readme/minutes" -type f | sort | tail -n 1)
 mv "$last" "$last.b"

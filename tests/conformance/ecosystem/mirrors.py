@@ -45,7 +45,7 @@ def config(cluster, topic, name):
 
 def excluded_configs():
     """The patterns that the manual gives for mirroring to Kafka."""
-    page = pathlib.Path(ROOT, 'docs', 'streams-connect-mirrormaker.md').read_text(encoding='utf-8')
+    page = pathlib.Path(ROOT, 'docs', 'kafka-users.md').read_text(encoding='utf-8')
     return re.search(r'^config.properties.exclude = (.*?)```', page, re.MULTILINE | re.DOTALL)[1].replace(
         '\\', ' ').replace(',', ' ').split()
 
