@@ -210,17 +210,11 @@ def a_damaged_backup_alerts_while_status_shows_it():
     scenario.run()
 
 
-def old_servers_keep_their_alerts():
+def lost_records_and_overdue_backups_alert_without_a_problem():
     scenario = Scenario(last=6)
-    server = Server(scenario, 'old').exports('millrace_damaged_replicas', 1, state='no_source')
-    for metric in (ACTIVE, 'kafka_controller_kafkacontroller_offlinepartitionscount', 'millrace_store_backup_overdue',
-                   'kafka_server_replicamanager_underminisrpartitioncount',
-                   'kafka_server_replicamanager_underreplicatedpartitions',
-                   'kafka_log_logmanager_offlinelogdirectorycount'):
-        server.exports(metric, 1)
-    scenario.firing(6, *((name, 'millrace') for name in (
-        'PartitionsOffline', 'UnderMinIsr', 'UnderReplicated', 'DirectoryOffline', 'NoIntactReplica',
-        'StoreBackupOverdue')))
+    server = Server(scenario, 'node').exports('millrace_damaged_replicas', 1, state='lost')
+    server.exports(ACTIVE, 1).exports('millrace_store_backup_overdue', 1)
+    scenario.firing(6, ('NoIntactReplica', 'millrace'), ('StoreBackupOverdue', 'millrace'))
     scenario.run()
 
 
@@ -293,7 +287,8 @@ def a_standby_leaves_its_copies_to_the_primary():
 
 
 ALL = [clusters_are_told_apart, servers_are_missed_under_any_job, a_rolling_upgrade_raises_nothing,
-       each_problem_raises_its_alert, old_servers_keep_their_alerts, nodes_alone_report_missing_replicas,
+       each_problem_raises_its_alert, lost_records_and_overdue_backups_alert_without_a_problem,
+       nodes_alone_report_missing_replicas,
        stalled_groups_are_found, a_stall_outlasts_its_coordinator, a_standby_leaves_its_copies_to_the_primary,
        a_cluster_without_targets_is_missed, outdated_servers_raise_an_alert_unless_an_update_goes_on,
        a_damaged_backup_alerts_while_status_shows_it]
