@@ -6,7 +6,6 @@ metadata:
   labels: {strimzi.io/cluster: my-cluster}
 spec:
   partitions: 6
-  replicas: 3
   config: {retention.ms: 604800000}
 ---
 apiVersion: kafka.strimzi.io/v1
