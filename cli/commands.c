@@ -815,7 +815,7 @@ const struct command command_table[] = {
      NULL, disk_command},
     {"events", "", 0, 0, "Show who changed what and when, and what happened to nodes and partitions",
      "The cluster keeps its events for 30 days by default. You see those about what you may describe.\n"
-     "With --json, each change has its details and former values: see docs/events.md.",
+     "With -o json, each change has its details and former values: see docs/events.md.",
      events_options, NULL, events_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},

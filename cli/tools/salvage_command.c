@@ -20,7 +20,7 @@ static const struct {
 } OUTCOMES[] = {
     [SALVAGE_COMMITTED] = {"committed", "stays committed, but may lack records"},
     [SALVAGE_ABORTED] = {"aborted", "is aborted by its producer's next marker, even if a commit marker was lost"},
-    [SALVAGE_OPEN] = {"open", "has no marker left and may hang: use kafka-transactions.sh find-hanging and abort"},
+    [SALVAGE_OPEN] = {"open", "has no marker left and may hang: see millrace txn ls and txn abort"},
     [SALVAGE_ABORT_RESTORED] = {"aborted", "stays aborted"},
     [SALVAGE_DISCARDED] = {"discarded", "may have been aborted, so its records before the damage will be lost too"},
 };

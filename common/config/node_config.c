@@ -115,7 +115,7 @@ static const struct config_definition rows[] = {
                  "Maximum bytes per second that the scrub reads from each log directory. A pass that an operator has "
                  "started runs at this rate."),
     CONFIG_INT64("remote.log.manager.copy.max.bytes.per.second", BYTES, DYNAMIC, "9223372036854775807", 1, INT64_MAX,
-                 "Maximum bytes per second that this node uploads to the store."),
+                 "Maximum bytes per second that this node uploads for tiered topics. Backups are not limited."),
     CONFIG_INT64("remote.log.manager.fetch.max.bytes.per.second", BYTES, DYNAMIC, "9223372036854775807", 1, INT64_MAX,
                  "Maximum bytes per second that this node downloads from the store for readers."),
     CONFIG_INT64("remote.log.manager.task.interval.ms", MS, NONE, "30000", 10, INT64_MAX / 8000000,

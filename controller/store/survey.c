@@ -292,7 +292,7 @@ static void survey_report_topic(struct store_survey *survey, struct string name,
 
     if (sum->found > 0) {
         buffer_append_format(&survey->restored, "  %.*s: %" PRId64 " offsets, %" PRIu64 " bytes, last %s at %s",
-                             STRING_ARGS(name), sum->offsets, sum->bytes, tiered ? "uploaded" : "copied",
+                             STRING_ARGS(name), sum->offsets, sum->bytes, tiered ? "uploaded" : "backed up",
                              survey_time(sum->oldest_ms, when));
         if (sum->written_ms / 1000 != sum->oldest_ms / 1000) {
             buffer_append_format(&survey->restored, " (some partitions as late as %s)",
@@ -307,7 +307,7 @@ static void survey_report_topic(struct store_survey *survey, struct string name,
                                  : "all records: it has neither remote.storage.enable nor remote.backup.enable");
     } else if (absent > 0) {
         buffer_append_format(&survey->missing, "  %.*s: any records of %d of %d partitions, which were never %s\n",
-                             STRING_ARGS(name), (int)absent, (int)partitions, tiered ? "uploaded" : "copied");
+                             STRING_ARGS(name), (int)absent, (int)partitions, tiered ? "uploaded" : "backed up");
     }
     if (sum->lost > 0) {
         buffer_append_format(&survey->missing, "  %.*s: all records of %d of %d partitions (damaged or deleted)\n",
