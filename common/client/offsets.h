@@ -23,9 +23,9 @@ struct partition_offsets {
     int64_t start;
     int64_t end;
     int64_t at_time;
+    struct kafka_server *leader; /* the last that was asked; may be NULL */
     int32_t end_epoch;           /* the leader epoch that came with `end`; -1: none */
     int16_t error;               /* why `start`, `end` or `at_time` is unknown although it was wanted */
-    struct kafka_server *leader; /* the last that was asked; may be NULL */
     /* Private. */
     bool answered; /* in the current stage */
 };
