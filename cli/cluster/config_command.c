@@ -208,7 +208,7 @@ static bool apply(struct cli *cli, struct server *server, struct incremental_alt
 {
     const bool dry_run = arguments_has(&cli->arguments, "dry-run");
     /* A change that would be refused gets its error instead of a question. */
-    const bool asks = preview->warning != NULL && !dry_run && !arguments_has(&cli->arguments, "yes");
+    const bool asks = change_preview_needs_confirmation(preview) && !dry_run && !arguments_has(&cli->arguments, "yes");
 
     if (!configs_alter(server, "change settings", altered, dry_run || asks)) {
         return false;

@@ -362,6 +362,7 @@ static void find_deletions(struct change_preview *preview, struct arena *arena)
 void change_preview_build(struct change_preview *preview, struct arena *arena)
 {
     preview->warning = NULL;
+    preview->topic_is_empty = false;
     preview->age_ms = preview->size_bytes = preview->estimate = -1;
     if (preview->described != NULL && preview->described->error_code != 0) {
         preview->described = NULL;
@@ -376,7 +377,12 @@ void change_preview_build(struct change_preview *preview, struct arena *arena)
 
 bool change_preview_needs_estimate(const struct change_preview *preview)
 {
-    return preview->age_ms >= 0 || preview->size_bytes >= 0;
+    return preview->warning != NULL && preview->type == CONFIG_TOPIC && !preview->creates;
+}
+
+bool change_preview_needs_confirmation(const struct change_preview *preview)
+{
+    return preview->warning != NULL && (!preview->topic_is_empty || internal_topic_loss(preview->resource) != NULL);
 }
 
 /* Assumes that the records have equal sizes and the offsets no gaps. -1: unknown. */
@@ -415,6 +421,10 @@ void change_preview_estimate(struct change_preview *preview, const struct partit
         known = records >= 0 &&
                 !__builtin_add_overflow(total, partitions[i].end_offset - partitions[i].start_offset, &total);
         deleted += known ? records : 0;
+    }
+    preview->topic_is_empty = known && total == 0;
+    if (preview->age_ms < 0 && preview->size_bytes < 0) {
+        return;
     }
     preview->estimate = known ? deleted : -1;
     warn(preview, arena,

@@ -30,6 +30,7 @@ struct change_preview {
     int64_t age_ms;      /* an existing topic loses the records older than this; -1: none by age */
     int64_t size_bytes;  /* each of its partitions is truncated to this size; -1: none by size */
     int64_t estimate;    /* of the records that these two delete; -1: unknown */
+    bool topic_is_empty; /* measured, so the warning concerns only future records, as it does for a new topic */
 };
 
 /* One partition, for the estimate. Each value is -1 if it is unknown. */
@@ -44,9 +45,12 @@ struct partition_extent {
 void change_preview_build(struct change_preview *preview, struct arena *arena);
 /* Whether the caller should now measure the topic's partitions and call change_preview_estimate. */
 bool change_preview_needs_estimate(const struct change_preview *preview);
-/* Sets the estimate and adds it to the warning. It is unknown without partitions, or if one lacks a needed value. */
+/* Sets topic_is_empty. For a tighter limit, also sets the estimate and adds it to the warning. The estimate is unknown
+ * without partitions, or if one lacks a needed value. */
 void change_preview_estimate(struct change_preview *preview, const struct partition_extent *partitions, size_t count,
                              struct arena *arena);
+/* Whether the user must confirm the change: it deletes stored records, or may, or endangers an internal topic. */
+bool change_preview_needs_confirmation(const struct change_preview *preview);
 /* Writes members of an open object: "changes", and "warning" and "estimated_deleted_records" where there are any. */
 void change_preview_json(const struct change_preview *preview, struct json_writer *json);
 

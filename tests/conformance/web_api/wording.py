@@ -27,6 +27,10 @@ def changes_say_what_they_delete(world):
         return json.loads(world.run('topic', 'set', 'aged', setting, '--dry-run', '-o', 'json'))
 
     expect_in('a new topic', 'retention.ms: no limit', attempt(world, 'topic create aged -c retention.ms=-1')[2])
+    attempt(world, 'topic create unused')
+    for setting in ('retention.ms=1h', 'retention.bytes=1MiB', 'cleanup.policy=compact'):
+        expect(f'a script that sets {setting} on an empty topic', 0, attempt(world, f'topic set unused {setting}')[0])
+    world.api.must('DELETE', '/topics/unused')
     records = '{"value": "old", "timestamp": "2020-01-01T00:00"}\n' * 3
     expect('notes about the zone', 1, attempt(world, 'produce aged -J', text=records)[2].count('read as UTC'))
     attempt(world, 'produce aged', text='new\n')

@@ -158,6 +158,30 @@ static void unknown_is_not_zero(void **state)
     assert_warns(f, "unknown which records");
 }
 
+static void only_a_topic_that_is_known_to_be_empty_needs_no_confirmation(void **state)
+{
+    struct fixture *f = *state;
+    const struct partition_extent partitions[] = {{7, 7, 7, 0}, {0, 1, 0, 100}};
+    const struct partition_extent unknown = {-1, -1, -1, -1};
+    const char *const settings[][2] = {{"retention.ms", "1h"}, {"cleanup.policy", "compact"}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(settings); i++) {
+        (void)change(f, settings[i][0], settings[i][1]);
+        assert_true(change_preview_needs_estimate(&f->preview));
+        assert_true(change_preview_needs_confirmation(&f->preview));
+        change_preview_estimate(&f->preview, partitions, 1, &f->arena);
+        assert_false(change_preview_needs_confirmation(&f->preview));
+        change_preview_estimate(&f->preview, partitions, 2, &f->arena);
+        assert_true(change_preview_needs_confirmation(&f->preview));
+        change_preview_estimate(&f->preview, &unknown, 1, &f->arena);
+        assert_true(change_preview_needs_confirmation(&f->preview));
+    }
+    f->preview.resource = STRING("__consumer_offsets");
+    (void)change(f, "retention.ms", "1h");
+    change_preview_estimate(&f->preview, partitions, 1, &f->arena);
+    assert_true(change_preview_needs_confirmation(&f->preview));
+}
+
 static void turning_tiering_off_warns(void **state)
 {
     struct fixture *f = *state;
@@ -179,6 +203,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_policy_decides_whether_limits_delete, setup, teardown),
         cmocka_unit_test_setup_teardown(the_cluster_default_falls_back_to_hours, setup, teardown),
         cmocka_unit_test_setup_teardown(unknown_is_not_zero, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_topic_that_is_known_to_be_empty_needs_no_confirmation, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
