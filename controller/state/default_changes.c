@@ -75,7 +75,8 @@ static const struct topic_change {
     bool (*concerns)(const struct preview *preview, const struct topic_image *topic);
 } topic_changes[] = {
     {"replication.factor",
-     "These topics keep their replicas, fewer than three. To add more: millrace move plan TOPIC --replicas N",
+     "These topics keep their replicas, fewer than three. To add more: "
+     "millrace move plan TOPIC --replicas 3 | millrace move apply -",
      keeps_few_replicas},
     {REPORTED_MIN_ISR, "Writes with acks=all need 2 in-sync replicas instead of 1.", gets_higher_minimum},
     {"remote.backup.enable", "These topics are backed up to the store, and their backups stay for a day.",

@@ -253,7 +253,8 @@ void topic_config_unknown(struct string name, int *hints, struct config_problem 
 
     if (string_is(name, "replication.factor") || string_is(name, "default.replication.factor")) {
         config_problem_set(problem, "unknown topic config %.*s; give a new topic --replicas N, and change an existing "
-                           "one with: millrace move plan TOPIC --replicas N", STRING_ARGS(name));
+                           "one with: millrace move plan TOPIC --replicas N | millrace move apply -",
+                           STRING_ARGS(name));
         return;
     }
     for (size_t i = 0; i < ARRAY_COUNT(definitions) && *hints < HINTS_MAX; i++) {
