@@ -298,12 +298,31 @@ static bool is_enabled(const struct change_preview *preview, const char *key, st
     return flag.after.known && flag.after.value.integer != 0;
 }
 
-/* A queue keeps its unfinished jobs only while its topic has no retention.ms of its own, however long that is. */
+/* A queue keeps its unfinished jobs only while its topic has delivery headers, and no retention.ms of its own, however
+ * long that is. */
 static bool expires_jobs(const struct change_preview *preview, const struct transition *age, struct arena *arena)
 {
-    return preview->type == CONFIG_TOPIC && !preview->creates && age->changed && age->before.known &&
-           age->before.source != TOPIC_CONFIG_FROM_TOPIC && age->after.source == 0 &&
-           limit_of(&age->after) < INT64_MAX && is_enabled(preview, "delivery.headers.enable", arena);
+    if (preview->type != CONFIG_TOPIC || preview->creates) {
+        return false;
+    }
+    const struct transition headers = transition_of(preview, "delivery.headers.enable", arena);
+    const bool kept = headers.before.known && headers.before.value.integer != 0 && age->before.known &&
+                      age->before.source != TOPIC_CONFIG_FROM_TOPIC;
+
+    return kept && limit_of(&age->after) < INT64_MAX &&
+           ((age->changed && age->after.source == 0) || !is_enabled(preview, "delivery.headers.enable", arena));
+}
+
+/* A group is a queue only while it has a dead-letter topic. */
+static void find_ended_queue(struct change_preview *preview, struct arena *arena)
+{
+    for (const struct setting_change *change = preview->changes; change < preview->changes + preview->count; change++) {
+        if (string_is(change->name, "errors.deadletterqueue.topic.name") && change->before.size > 0 &&
+            change->value.size == 0) {
+            warn(preview, arena, "Failed jobs will be discarded. ",
+                 "If the group is a queue, its unfinished jobs will be deleted when they pass the topic's retention.");
+        }
+    }
 }
 
 static void find_deletions(struct change_preview *preview, struct arena *arena)
@@ -372,6 +391,8 @@ void change_preview_build(struct change_preview *preview, struct arena *arena)
     }
     if (preview->type == CONFIG_TOPIC || preview->type == CONFIG_BROKER) {
         find_deletions(preview, arena);
+    } else if (preview->type == CONFIG_GROUP) {
+        find_ended_queue(preview, arena);
     }
 }
 

@@ -182,6 +182,33 @@ static void only_a_topic_that_is_known_to_be_empty_needs_no_confirmation(void **
     assert_true(change_preview_needs_confirmation(&f->preview));
 }
 
+static void a_change_that_ends_a_queue_takes_its_jobs(void **state)
+{
+    struct fixture *f = *state;
+    const char *const dead_letters = "errors.deadletterqueue.topic.name";
+
+    (void)change(f, "delivery.headers.enable", "false");
+    assert_null(f->preview.warning);
+    describe(f, "delivery.headers.enable", "true", TOPIC_CONFIG_FROM_TOPIC);
+    (void)change(f, "delivery.headers.enable", "false");
+    assert_warns(f, "unfinished jobs");
+    (void)change(f, "delivery.headers.enable", NULL);
+    assert_warns(f, "unfinished jobs");
+    (void)change(f, "segment.ms", "1d");
+    assert_null(f->preview.warning);
+
+    f->preview.type = CONFIG_GROUP;
+    (void)change(f, dead_letters, NULL);
+    assert_null(f->preview.warning);
+    describe(f, dead_letters, "dlq.orders", TOPIC_CONFIG_FROM_GROUP);
+    (void)change(f, dead_letters, "dlq.all");
+    assert_null(f->preview.warning);
+    (void)change(f, dead_letters, NULL);
+    assert_warns(f, "unfinished jobs");
+    (void)change(f, dead_letters, "");
+    assert_warns(f, "unfinished jobs");
+}
+
 static void turning_tiering_off_warns(void **state)
 {
     struct fixture *f = *state;
@@ -202,6 +229,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_removed_value_uncovers_the_inherited_one, setup, teardown),
         cmocka_unit_test_setup_teardown(the_policy_decides_whether_limits_delete, setup, teardown),
         cmocka_unit_test_setup_teardown(the_cluster_default_falls_back_to_hours, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_change_that_ends_a_queue_takes_its_jobs, setup, teardown),
         cmocka_unit_test_setup_teardown(unknown_is_not_zero, setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_topic_that_is_known_to_be_empty_needs_no_confirmation, setup, teardown),
     };
