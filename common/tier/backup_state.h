@@ -1,7 +1,7 @@
 /* What the metadata records about backups to the store. Through it, nodes notice that the controllers' backups have
  * stopped, and `millrace store backup` reaches every server. The deletion of a topic likewise reaches its leaders:
  *
- *     DeleteTopics --> request --> each leader backs up and answers --> the topic is deleted */
+ *     DeleteTopics --> request --> each leader stops taking writes, backs up and answers --> the topic is deleted */
 #ifndef TIER_BACKUP_STATE_H
 #define TIER_BACKUP_STATE_H
 
@@ -27,6 +27,9 @@ struct tier_backup_state tier_backup_state_of(const struct image *image);
 #define BACKUP_WAIT_TEXT                                                                                               \
     "Nothing was deleted, because the last backup has not ended. Try again, or see millrace doctor. To delete "        \
     "without it, purge the topic or set remote.backup.enable=false."
+/* How long after a request its topic takes no writes. The controller relies on the answers for BACKUP_WAIT_MS, and the
+ * rest is for the deletion to reach the leaders. */
+#define DELETION_PAUSE_MS (BACKUP_WAIT_MS + 5000)
 /* How long a disk that needs the room waits for the backup of removed records. */
 #define BACKUP_ROOM_WAIT_MS 10000
 
@@ -43,7 +46,7 @@ struct uuid tier_backup_requested_at(const struct image *image, size_t index);
 /* A leader's answer. The values are stored and sent. */
 enum backup_outcome {
     BACKUP_PENDING,
-    BACKUP_STORED,    /* the store has all that was committed when the leader learnt of the request */
+    BACKUP_STORED,    /* the store has all that was committed when the leader stopped taking writes */
     BACKUP_HELD_BACK, /* except for what may not be uploaded */
     BACKUP_FAILED,
     BACKUP_NEEDS_ROOM, /* it is not stored, and a replica's disk cannot wait */

@@ -57,6 +57,7 @@ void backups_on_image(struct shard *shard)
     struct buffer deferred = backups->deferred;
     const struct topic_partition *keys = (const void *)deferred.data;
 
+    shard->has_backup_requests = !uuid_is_zero(tier_backup_requested_at(shard->image, 0));
     buffer_init(&backups->deferred);
     for (size_t i = 0; i < deferred.size / sizeof(*keys); i++) {
         const struct partition *partition = replica_set_find(&shard->replicas, keys[i].topic_id, keys[i].index);
@@ -73,7 +74,7 @@ void backups_on_image(struct shard *shard)
     copy_schedule_begin(&backups->schedules[0]);
     copy_schedule_begin(&backups->schedules[1]);
     if (shard->service->store != NULL && !backups->stopping && !env_timer_active(&backups->request_timer) &&
-        !uuid_is_zero(tier_backup_requested_at(shard->image, 0))) {
+        shard->has_backup_requests) {
         env_timer_start(shard->env, &backups->request_timer, 0);
     }
 }

@@ -45,6 +45,7 @@ struct copy_upload {
     bool confirmed;      /* after a success: `checks_only` has found the newest copy whole */
     bool lacks_records;  /* the newest copy has records that the log has lost */
     bool cleanup_failed; /* the copy is stored, but older ones are not deleted; `task.call.problem` says why */
+    int32_t lacked_epoch;  /* with `lacks_records`: the leader epoch of that copy's last record */
     struct copy_list kept; /* after a success, without `current_ms` and the policy */
 
     /* Private. */

@@ -128,15 +128,25 @@ static bool was_checked_for_deletion(const struct copy_target *target, const str
            env_now_ns(shard->env) - target->ended_ns < CHECK_LASTS_NS;
 }
 
+/* Whether the store's newest backup has records that the log has lost, and nothing was written since. An undelete then
+ * is the way to get them back. */
+static bool backup_exceeds_log(const struct copy_target *target, const struct partition *partition)
+{
+    const int64_t end = partition_log_end_offset(partition->log);
+
+    return target->loss_ns > 0 && (end == partition_log_start_offset(partition->log) ||
+                                   partition_log_epoch_of(partition->log, end - 1) <= target->loss_epoch);
+}
+
+/* `paused` means that the partition takes no writes, so a backup can catch up with it. */
 static struct backup_progress back_up_for_deletion(struct backups *backups, const struct partition *partition,
-                                                   struct backup_request request)
+                                                   struct backup_request request, bool paused)
 {
     struct copy_schedule *schedule = &backups->schedules[1];
     struct copy_target *target = copy_target_of(schedule, partition, false);
     const bool open = partition_log_first_unstable(partition->log, partition->high_watermark) >= 0;
 
-    /* The store's newest backup has more than the log, and an undelete is the way to get it back. */
-    if (target->loss_ns > 0 || copy_awaits_recopy(partition)) {
+    if (backup_exceeds_log(target, partition) || copy_awaits_recopy(partition)) {
         return (struct backup_progress){.stored = true, .held_back = true};
     }
     if (!open && was_checked_for_deletion(target, backups->shard, partition)) {
@@ -145,11 +155,15 @@ static struct backup_progress back_up_for_deletion(struct backups *backups, cons
     if (!open || has_passed(backups->shard, request.requested_ms, TRANSACTION_WAIT_MS)) {
         target->deletion = request.offset;
     }
-    if (target->request < target->deletion || (!target->finished && !copy_target_has_failed(target))) {
+    /* Writes that were in flight, and transaction markers, can be committed after the backup has begun. */
+    const bool outdated = paused && target->request >= request.offset && target->extent.end < partition->high_watermark;
+
+    if (target->request < target->deletion || ((!target->finished || outdated) && !copy_target_has_failed(target))) {
         copy_target_queue(schedule, target);
     }
     struct backup_progress progress = backups_progress(backups, partition, request.offset);
 
+    progress.stored &= !paused || (!outdated && !target->running && target->finished);
     progress.held_back = open;
     return progress;
 }
@@ -157,6 +171,7 @@ static struct backup_progress back_up_for_deletion(struct backups *backups, cons
 enum backup_outcome copy_removals_before_deletion(struct backups *backups, const struct partition *partition,
                                                   struct backup_request request)
 {
+    const bool paused = shard_awaits_deletion(backups->shard, partition);
     struct backup_progress progress = {0};
 
     if (partition_is_tiered(partition)) {
@@ -165,9 +180,10 @@ enum backup_outcome copy_removals_before_deletion(struct backups *backups, const
         progress.stored &= !progress.held_back || partition->topic->config.remote_copy_disable ||
                            partition_has_doomed_tail(partition);
     } else if (tier_backup_is_enabled(backups->shard->image, string_of(partition->topic->name))) {
-        progress = back_up_for_deletion(backups, partition, request);
+        progress = back_up_for_deletion(backups, partition, request, paused);
     }
-    if (progress.stored) {
+    /* A record that is not committed yet can still be acknowledged. */
+    if (progress.stored && (!paused || partition->high_watermark == partition_log_end_offset(partition->log))) {
         return progress.held_back ? BACKUP_HELD_BACK : BACKUP_STORED;
     }
     if (backups->needs_room(backups->shard, partition) &&

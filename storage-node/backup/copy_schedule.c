@@ -187,6 +187,7 @@ static void schedule_copied(struct copy_upload *upload, enum status status)
     target->ended_ns = env_now_ns(env);
     if (upload->lacks_records && target->loss_ns == 0) {
         target->loss_ns = env_now_ns(env);
+        target->loss_epoch = upload->lacked_epoch;
         target_set_failing(schedule, target, false); /* so that this is logged after another failure too */
     }
     if (status == STATUS_OK) {

@@ -31,6 +31,7 @@ struct copy_target {
     bool loss_accepted; /* by a repair after `loss_ns`: an earlier one was meant for another loss */
     bool found_damage;  /* the metadata does not show that yet */
     uint64_t loss_ns;   /* when its log was found to lack records of its newest copy; 0: it was not */
+    int32_t loss_epoch; /* of that copy's last record */
     uint32_t skips;
     uint64_t pass;    /* the last one that saw it */
     uint64_t due_ns;

@@ -496,6 +496,7 @@ static void upload_begun(struct store_task *task, enum status status)
 
     upload->lacks_records = differs && !copy_is_of_former_owner(upload, partition->log);
     if (upload->lacks_records && !upload->accepts_loss) {
+        upload->lacked_epoch = manifest_epoch_of(&upload->previous, upload->previous.end_offset - 1);
         upload_end(task, store_fail(&task->call, STATUS_TRUNCATED,
                                     "the log has lost records that its backup has, up to offset %lld, so no backup is "
                                     "made for remote.undelete.ms; replace the log by the backup with an undelete or a "

@@ -116,7 +116,8 @@ void tier_leader_observe(struct tier_leader *leader)
     if (leader->inherited_end < 0) {
         leader->inherited_end = partition_log_end_offset(partition->log);
     }
-    if (final_request > leader->backup_request && partition_end_is_known(partition)) {
+    if ((final_request > leader->backup_request || shard_awaits_deletion(leader->tier->shard, partition)) &&
+        partition_end_is_known(partition)) {
         leader->final_end = partition->high_watermark;
     }
     if (config->remote_copy_disable || partition_has_doomed_tail(partition)) {

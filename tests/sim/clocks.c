@@ -42,3 +42,18 @@ int64_t clocks_peak_ms(const struct cluster *cluster)
     }
     return peak_ms;
 }
+
+int64_t clocks_spread_ms(const struct cluster *cluster)
+{
+    struct sim_process *server;
+    int64_t earliest_ms = INT64_MAX;
+    int64_t latest_ms = 0;
+
+    for (unsigned i = 0; (server = clocks_server(cluster, i)) != NULL; i++) {
+        const int64_t wall_ms = clock_wall_ms(&server->clock, sim_now_ns(server->world));
+
+        earliest_ms = int64_min(earliest_ms, wall_ms);
+        latest_ms = int64_max(latest_ms, wall_ms);
+    }
+    return latest_ms - earliest_ms;
+}

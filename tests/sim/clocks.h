@@ -11,5 +11,7 @@ void clocks_advance_by(const struct cluster *cluster, int64_t delta_ms);
 void clocks_set_to(const struct cluster *cluster, int64_t wall_ms);
 /* The latest time that any server's clock has ever shown. */
 int64_t clocks_peak_ms(const struct cluster *cluster);
+/* How far the servers' clocks are apart now. */
+int64_t clocks_spread_ms(const struct cluster *cluster);
 
 #endif

@@ -17,10 +17,12 @@ static bool gets_backups(const struct image *image, const struct topic_image *to
     return tier_is_enabled(image, topic_image_name(topic)) || tier_backup_is_enabled(image, topic_image_name(topic));
 }
 
-/* False for a request that an abandoned deletion has left: its backup may lack newer records. */
+/* False for a request that an abandoned deletion has left, or whose leaders are about to take writes again: its backup
+ * may lack newer records. */
 static bool request_is_current(const struct decision *decision, struct backup_request request)
 {
-    return request.offset > decision->backup_wait->since_offset;
+    return request.offset > decision->backup_wait->since_offset &&
+           decision->now_ms - request.requested_ms <= BACKUP_WAIT_MS;
 }
 
 /* A partition without a leader is waited for, unless the deletion fails or goes ahead in any case. */

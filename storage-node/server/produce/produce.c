@@ -276,6 +276,18 @@ static int16_t produce_check_condition(const struct produce_item *item, const st
     return ERROR_NONE;
 }
 
+/* Why the producer is to try again later; NULL if the partition takes its batch now. */
+static const char *produce_delay(const struct produce_part *part, const struct partition *partition)
+{
+    if (partition_awaits_tail(partition)) {
+        return "the leader waits for the other replicas after a crash";
+    }
+    if (part->produce->acks == -1 && partition_lacks_replicas(partition)) {
+        return "the partition has fewer in-sync replicas than min.insync.replicas";
+    }
+    return shard_awaits_deletion(part->shard, partition) ? "the topic is being deleted" : NULL;
+}
+
 void produce_item_append(struct produce_item *item, struct partition *partition)
 {
     struct produce_part *part = item->part;
@@ -291,11 +303,11 @@ void produce_item_append(struct produce_item *item, struct partition *partition)
         produce_item_refuse(item, error);
         return;
     }
-    if ((part->produce->acks == -1 && partition_lacks_replicas(partition)) || partition_awaits_tail(partition)) {
+    const char *delay = produce_delay(part, partition);
+
+    if (delay != NULL) {
         produce_item_refuse(item, ERROR_NOT_ENOUGH_REPLICAS);
-        answer->error_message = partition_awaits_tail(partition)
-                                    ? STRING("the leader waits for the other replicas after a crash")
-                                    : STRING("the partition has fewer in-sync replicas than min.insync.replicas");
+        answer->error_message = string_of(delay);
         return;
     }
     if (batch_order_holds_back(item, partition)) {

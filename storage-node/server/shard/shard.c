@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/mirror/mirror.h"
+#include "common/tier/backup_state.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/service.h"
 
@@ -125,6 +126,21 @@ int16_t shard_check_writable(const struct shard *shard, struct partition *partit
     }
     *why = "the topic is a mirror of another cluster's topic, and is read-only until it is promoted";
     return ERROR_POLICY_VIOLATION;
+}
+
+bool shard_awaits_deletion(const struct shard *shard, const struct partition *partition)
+{
+    if (!shard->has_backup_requests || partition->role.mirror.active) {
+        return false;
+    }
+    const struct topic_partition key = {partition->topic->id, partition->index};
+    const struct backup_request request = tier_backup_request_of(shard->image, key.topic_id);
+    const int64_t age_ms = env_wall_ms(shard->env) - request.requested_ms;
+
+    /* A controller of the previous release also makes requests for trims, which must not delay a write. */
+    return request.offset > 0 && age_ms < DELETION_PAUSE_MS && age_ms > -DELETION_PAUSE_MS &&
+           image_has_safe_defaults(shard->image) &&
+           tier_backup_outcome(shard->image, key, request.offset) != BACKUP_FAILED;
 }
 
 bool shard_can_trim(const struct partition *partition, const struct log_config *config)

@@ -49,6 +49,7 @@ struct shard {
     struct mirror_agents *mirror_agents;
     struct tier *tier;       /* NULL without a store, like the next */
     struct backups *backups;
+    bool has_backup_requests; /* `image` has one for some topic; spares each write the search */
     struct rpc_server *server;
     struct fetch_session_cache *sessions;
     struct conversions *conversions;
@@ -120,6 +121,10 @@ bool shard_opens_leader(const struct shard *shard, struct string topic_name);
 /* Whether clients may write to a partition that shard_partition has returned. A mirror gives POLICY_VIOLATION, or the
  * retriable NOT_ENOUGH_REPLICAS while it is being promoted. `*why` is set with an error, and is static. */
 int16_t shard_check_writable(const struct shard *shard, struct partition *partition, const char **why);
+/* Whether the partition takes no writes because its topic is about to be deleted, so that its last backup has every
+ * acknowledged record. That ends by itself if the backup fails, or after DELETION_PAUSE_MS. A mirror goes on, because
+ * its source has the records. */
+bool shard_awaits_deletion(const struct shard *shard, const struct partition *partition);
 /* Whether DeleteRecords is allowed. A mirror's start follows its source's, and compaction alone keeps every key. */
 bool shard_can_trim(const struct partition *partition, const struct log_config *config);
 /* The error that a client gets for what happened to its append. */

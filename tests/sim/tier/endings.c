@@ -4,11 +4,13 @@
 #include "common/base/integers.h"
 #include "common/metadata/restore.h"
 #include "common/store/envelope.h"
+#include "common/tier/backup_state.h"
 #include "common/tier/tier.h"
 #include "tests/sim/checkers/copies.h"
 #include "tests/sim/checkers/peek.h"
 #include "tests/sim/checkers/watch.h"
 #include "tests/sim/clients/keyed.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/world/store.h"
 
@@ -21,6 +23,7 @@
 #define IN_FLIGHT_MAX 5 /* batches of an idempotent producer */
 #define RETRIES_PER_LOG 4
 #define COPY_SLACK_MS 2000
+#define CLOCKS_APART_MS 2000
 #define POLL_NS (300 * NS_PER_MS)
 #define RESUMED_NS (6 * NS_PER_SECOND)
 
@@ -29,7 +32,8 @@ WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete 
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
                     "tier: twin from a backup", "tier: twin moved", "tier: twin cloned",
-                    "tier: folder claimed back", "tier: manifests repaired", "tier: backed up by its deletion");
+                    "tier: folder claimed back", "tier: manifests repaired", "tier: backed up by its deletion",
+                    "tier: deleted under load without a loss");
 
 static void process_restart(struct sim_process *process)
 {
@@ -158,6 +162,9 @@ static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const 
     for (int32_t i = 0; i < topic->partition_count; i++) {
         acknowledged[i] = topic->partitions[i].acknowledged_end;
     }
+    const uint64_t begun_ns = sim_now_ns(scene->world);
+    const bool clocks_agreed = clocks_spread_ms(scene->cluster) < CLOCKS_APART_MS;
+
     part->curator.topic_id = topic->id;
     const bool under_load = curator_try(&part->curator, CURATOR_DELETES, DELETION_TRIED_NS);
 
@@ -170,9 +177,15 @@ static bool topic_is_deleted(struct scene *scene, struct tier_part *part, const 
         !scene_wait(scene, watch_images_agree, scene->watch, "all servers know of the deletion")) {
         return false;
     }
+    const bool paused = clocks_agreed && clocks_spread_ms(scene->cluster) < CLOCKS_APART_MS &&
+                        sim_now_ns(scene->world) - begun_ns < BACKUP_WAIT_MS * NS_PER_MS;
+
     for (int32_t i = 0; part->curator.backed_up && i < topic->partition_count; i++) {
-        stored[i] = acknowledged[i];
+        stored[i] = paused ? topic->partitions[i].acknowledged_end : acknowledged[i];
         sim_reached(scene->world, "tier: backed up by its deletion");
+        if (stored[i] > acknowledged[i]) {
+            sim_reached(scene->world, "tier: deleted under load without a loss");
+        }
     }
     if (under_load) {
         clients_stop(scene, part);

@@ -10,7 +10,8 @@
  *        where leaders have lost their tails
  *     E7 a repair brings back every record after manifests and pages were damaged for good
  *     E8 crashes, reboots and controllers that move one at a time need no claim, and raise no alarm for backups
- *     E9 if a deletion is reported as backed up, E1 and E5 cover every record that was acknowledged before it */
+ *     E9 if a deletion is reported as backed up, E1 and E5 cover every record that was acknowledged before it, and
+ *        also those that were acknowledged meanwhile, unless the servers' clocks differ or it took very long */
 #ifndef SIM_TIER_ENDINGS_H
 #define SIM_TIER_ENDINGS_H
 

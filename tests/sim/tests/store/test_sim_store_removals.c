@@ -673,6 +673,148 @@ static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
     assert_non_null(image_topic_by_name(image_of(rig), STRING("prices")));
 }
 
+/* Makes one attempt, and returns whether it has succeeded. */
+static bool try_call(struct rig *rig, struct kafka_call call)
+{
+    call.timeout_ms = PATIENCE_MS;
+    call.done = call_done;
+    call.context = rig;
+    rig->next = call;
+    run(rig, start_call);
+    return rig->call.status == STATUS_OK && rig->call.error == ERROR_NONE;
+}
+
+static bool try_write(struct rig *rig)
+{
+    const struct space batch = batch_make(&(struct batch_recipe){.records = 1, .timestamp = RECORD_TIME_MS});
+    struct produce_request_topic_data_partition_data row = {.records = {.data = batch.data, .size = batch.size}};
+    struct produce_request_topic_data topic = {.name = rig->topic, .partition_data = &row, .partition_data_count = 1};
+    const struct produce_request request = {
+        .acks = -1, .timeout_ms = 5000, .topic_data = &topic, .topic_data_count = 1};
+    const bool written = try_call(rig, (struct kafka_call){.route = {.kind = KAFKA_TO_LEADER, .name = rig->topic},
+                                                           .key = API_PRODUCE, .version_max = 9, .request = &request,
+                                                           .error_of = produce_error});
+
+    memory_free(batch.data);
+    return written;
+}
+
+static void slow_store_down(struct site *site, uint64_t delay_ns)
+{
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = delay_ns});
+}
+
+static void check_deletion_under_writes(struct site *site, const char *setting)
+{
+    struct rig *rig = &site->old;
+    static struct rig writer; /* the world outlives this function */
+    int64_t acknowledged = 0;
+
+    create_topic(rig, "prices", NULL);
+    create_topic(rig, "orders", setting);
+    sim_run_for(site->world, 3 * SETTLE_NS);
+    const struct uuid id = id_of(rig, "orders");
+
+    writer = (struct rig){.scene = rig->scene, .topic = rig->topic};
+    add_client(&writer, "writer");
+    acknowledged += try_write(&writer);
+    slow_store_down(site, 300 * NS_PER_MS);
+    run(rig, start_waiting_deletion);
+    while (image_topic_by_name(image_of(rig), STRING("orders")) != NULL) {
+        acknowledged += try_write(&writer);
+        sim_run_for(site->world, NS_PER_MS);
+    }
+    sim_store_faults_set(site->store, &(struct sim_store_faults){0});
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    assert_int_equal(leader_of(rig, "orders")->high_watermark, acknowledged);
+}
+
+static void an_undelete_has_the_records_that_were_acknowledged_during_the_deletion(void **state)
+{
+    check_deletion_under_writes(*state, COPIED);
+}
+
+static void an_undelete_of_a_tiered_topic_has_them_too(void **state)
+{
+    check_deletion_under_writes(*state, TIERED);
+}
+
+static bool try_deletion(struct rig *rig)
+{
+    const struct delete_topics_request request = {
+        .topic_names = &rig->topic, .topic_names_count = 1, .timeout_ms = PATIENCE_MS};
+
+    return try_call(rig, (struct kafka_call){.route = to_any_node(), .key = API_DELETE_TOPICS, .version_max = 5,
+                                             .request = &request, .error_of = delete_topics_error});
+}
+
+static void writes_resume_after_a_deletion_that_has_failed(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 7);
+
+    slow_store_down(site, 60 * NS_PER_SECOND);
+    assert_false(try_deletion(rig));
+    assert_false(try_write(rig));
+    assert_int_equal(rig->call.error, ERROR_NOT_ENOUGH_REPLICAS);
+    sim_run_for(site->world, DELETION_PAUSE_MS * NS_PER_MS);
+    assert_true(try_write(rig));
+
+    set_store_down(site, true);
+    sim_run_for(site->world, 30 * SETTLE_NS);
+    assert_false(try_deletion(rig));
+    sim_run_for(site->world, SETTLE_NS);
+    assert_true(try_write(rig));
+}
+
+/* The backup has seven records, and after an unclean election the log has only the first four. */
+static struct rig *orders_behind_their_backup(struct site *site)
+{
+    struct rig *rig = orders_with(site, 4);
+    const unsigned behind = (unsigned)(leader_id(rig, "orders") - CLUSTER_NODE_ID_FIRST + 1) % OLD_NODES;
+
+    configure(rig, CONFIG_TOPIC, "orders", "unclean.leader.election.enable", "true");
+    sim_process_crash(cluster_node(rig->scene.cluster, behind), SIM_KILL);
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    produce(rig, 0, 3, 0);
+    send_change(rig, tier_change_of(TIER_BACKUP, UUID_ZERO));
+    sim_run_for(site->world, 10 * SETTLE_NS);
+    assert_int_equal(listed(rig, "orders").end_offset, 7);
+    for (unsigned i = 1; i < OLD_NODES; i++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, (behind + i) % OLD_NODES), SIM_KILL);
+        sim_disk_replace(cluster_node(rig->scene.cluster, (behind + i) % OLD_NODES));
+    }
+    for (unsigned i = 0; i < OLD_NODES; i++) {
+        sim_process_start(cluster_node(rig->scene.cluster, (behind + i) % OLD_NODES));
+        sim_run_for(site->world, 100 * SETTLE_NS);
+    }
+    expect_log(rig, "orders", 3, 0, 4);
+    return rig;
+}
+
+static void an_undelete_brings_back_what_a_log_has_lost(void **state)
+{
+    struct rig *rig = orders_behind_their_backup(*state);
+    const struct uuid id = id_of(rig, "orders");
+
+    assert_true(try_deletion(rig));
+    send_change(rig, tier_change_of(TIER_UNDELETE, id));
+    sim_run_for(rig->scene.world, 3 * SETTLE_NS);
+    expect_log(rig, "orders", 3, 0, 7);
+}
+
+static void records_that_follow_a_loss_are_not_deleted_without_a_backup(void **state)
+{
+    struct rig *rig = orders_behind_their_backup(*state);
+
+    produce(rig, 0, 2, 0);
+    assert_false(try_deletion(rig));
+    assert_int_equal(rig->call.error, ERROR_KAFKA_STORAGE_ERROR);
+    sim_run_for(rig->scene.world, SETTLE_NS);
+    expect_log(rig, "orders", 3, 0, 6);
+}
+
 static void a_restore_spares_the_disks_and_is_no_outage(void **state)
 {
     struct site *site = *state;
@@ -742,6 +884,11 @@ int main(void)
         TEST(an_undelete_shortens_the_life_of_no_backup),
         TEST(a_damaged_data_object_gives_the_previous_backup),
         TEST(a_waiting_deletion_spares_a_new_topic_of_the_same_name),
+        TEST(an_undelete_has_the_records_that_were_acknowledged_during_the_deletion),
+        TEST(an_undelete_of_a_tiered_topic_has_them_too),
+        TEST(writes_resume_after_a_deletion_that_has_failed),
+        TEST(an_undelete_brings_back_what_a_log_has_lost),
+        TEST(records_that_follow_a_loss_are_not_deleted_without_a_backup),
         TEST(a_restore_spares_the_disks_and_is_no_outage),
     };
 
