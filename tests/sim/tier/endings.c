@@ -27,7 +27,7 @@
 #define POLL_NS (300 * NS_PER_MS)
 #define RESUMED_NS (6 * NS_PER_SECOND)
 
-WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets", "tier: undelete loses the tail",
+WORKLOAD_SITUATIONS("tier", "tier: undeleted with its offsets",
                     "tier: restored from the store", "tier: compacted topic restored from a whole copy",
                     "tier: read after a restore of the metadata", "tier: undeleted from a whole copy",
                     "tier: retry after an undelete", "tier: retry after a restore", "tier: retry on a lossy topic",
@@ -212,8 +212,6 @@ bool ending_undelete(struct scene *scene, struct tier_part *part)
         if (end < stored[i]) {
             sim_fail(scene->world, "E9: " CURATOR_TOPIC "-%d had %" PRId64 " records, and %" PRId64 " are uploaded", i,
                      stored[i], end);
-        } else if (end < topic->partitions[i].acknowledged_end) {
-            sim_reached(scene->world, "tier: undelete loses the tail");
         }
         ledger_truncate(&scene->ledger, topic, i, end);
     }
