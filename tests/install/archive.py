@@ -121,7 +121,7 @@ def metrics_are_served_over_https(system):
 def s3_works_over_https_with_the_systems_authorities(system):
     store = stores.Minio(system.work, tls=True)
     store.certify('public.crt', 'private.key', 'store', '-addext', f'subjectAltName=IP:{stores.HOST},DNS:store.test',
-                  '-CA', 'ca.pem', '-CAkey', 'ca.key')
+                  '-CA', 'ca.pem', '-CAkey', 'ca.key', '-addext', 'basicConstraints=CA:FALSE')
     os.chown(shutil.copy(store.home / 'credentials', system.home), USER, USER)
     options = f'--store {store.settings["remote.storage.url"]} --set remote.upload.interval.ms=100'
     for setting in (f'endpoint=https://store.test:{store.port}', 'credentials.file=/user/credentials'):
