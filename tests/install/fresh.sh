@@ -6,7 +6,7 @@
 #   tests/install/fresh.sh clone URL           from a clone of URL, built by the manual's commands
 #
 # SUITE (bookworm) is the release of Debian; its empty system is kept in build/fresh for the next time. Needs root, the
-# package mmdebstrap and a mirror of Debian.
+# package mmdebstrap and a mirror of Debian. A clone also needs PyPI and conda-forge.
 set -eu
 cd "$(dirname "$0")/../.."
 what=${1:?packages or clone}
@@ -108,6 +108,9 @@ clone)
     case "$source" in
     file://*) git clone -q --bare --depth 1 "$source" "$root${source#file://}" ;;
     esac
+    # The toolchain is downloaded over HTTPS, perhaps from a proxy that only this machine's own authorities certify.
+    cp -R /usr/local/share/ca-certificates "$root/usr/local/share/"
+    within host update-ca-certificates >/dev/null
     order="04"
     [ "$suite" != bookworm ] || order="03 04"
     cat >"$root/readme/clone" <<'END'
