@@ -21,7 +21,7 @@ struct peer {
 struct world {
     struct quorum_node node;
     struct peer peers[CONNECTIONS];
-    uint64_t applied; /* highest ever */
+    uint64_t applied; /* the highest index that was applied while no write was in flight */
 };
 
 static void close_asked(void *context)
@@ -80,6 +80,15 @@ static struct quorum_proposal *proposal_create(void)
     return proposal;
 }
 
+/* A follower applies what a majority has committed, even before its own write is durable. A run ends that write. */
+static void run_for(struct world *world, uint64_t ns)
+{
+    quorum_node_run(&world->node, ns);
+    if (!world->node.fatal && world->node.applied > world->applied) {
+        world->applied = world->node.applied;
+    }
+}
+
 /* Starts again; what was applied was committed, so it must still be there. False: it refused. */
 static bool restart(struct world *world)
 {
@@ -103,9 +112,6 @@ static void check(struct world *world)
 
     quorum_status_get(world->node.quorum, &status);
     ASSERT(status.applied_index <= status.commit_index && status.commit_index <= status.last_index);
-    if (world->node.applied > world->applied) {
-        world->applied = world->node.applied;
-    }
     for (int i = 0; i < CONNECTIONS; i++) {
         if (world->peers[i].close) {
             disconnect(&world->peers[i]);
@@ -129,7 +135,7 @@ static void step(struct world *world, struct bytes *input)
         break;
     }
     case 3: /* time */
-        quorum_node_run(node, fuzz_byte(input) * 20 * NS_PER_MS);
+        run_for(world, fuzz_byte(input) * 20 * NS_PER_MS);
         break;
     case 4:
         quorum_propose(node->quorum, fuzz_take(input, what >> 3), proposal_create());
@@ -164,7 +170,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             break;
         }
         if (i % 8 == 7) {
-            quorum_node_run(&world.node, NS_PER_MS);
+            run_for(&world, NS_PER_MS);
         }
     }
     (void)restart(&world);
