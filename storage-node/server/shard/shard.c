@@ -137,7 +137,7 @@ bool shard_awaits_deletion(const struct shard *shard, const struct partition *pa
     const struct backup_request request = tier_backup_request_of(shard->image, key.topic_id);
     const int64_t age_ms = env_wall_ms(shard->env) - request.requested_ms;
 
-    /* A controller of the previous release also makes requests for trims, which must not delay a write. */
+    /* Producers notice the pause, so an existing cluster gets it with the other changed defaults. */
     return request.offset > 0 && age_ms < DELETION_PAUSE_MS && age_ms > -DELETION_PAUSE_MS &&
            image_has_safe_defaults(shard->image) &&
            tier_backup_outcome(shard->image, key, request.offset) != BACKUP_FAILED;
