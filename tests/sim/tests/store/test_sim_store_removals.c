@@ -224,16 +224,24 @@ static void the_trims_of_a_repartition_topic_are_ordinary_expiry(void **state)
     assert_int_equal(removal_of(rig, "app-repartition", 1).records, 0);
 }
 
-static void a_removal_has_no_records_that_reuse_its_offsets(void **state)
+/* Kills a follower of `orders`, and writes three records without it. Returns the index of its node. */
+static unsigned leave_follower_behind(struct rig *rig)
 {
-    struct site *site = *state;
-    struct rig *rig = orders_with(site, 4);
     const unsigned behind = (unsigned)(leader_id(rig, "orders") - CLUSTER_NODE_ID_FIRST + 1) % OLD_NODES;
 
     configure(rig, CONFIG_TOPIC, "orders", "unclean.leader.election.enable", "true");
     sim_process_crash(cluster_node(rig->scene.cluster, behind), SIM_KILL);
-    sim_run_for(site->world, 10 * SETTLE_NS);
+    sim_run_for(rig->scene.world, 10 * SETTLE_NS);
     produce(rig, 0, 3, 0);
+    return behind;
+}
+
+static void a_removal_has_no_records_that_reuse_its_offsets(void **state)
+{
+    struct site *site = *state;
+    struct rig *rig = orders_with(site, 4);
+    const unsigned behind = leave_follower_behind(rig);
+
     set_store_down(site, true);
     empty_manually(rig);
     for (unsigned i = 1; i < OLD_NODES; i++) {
@@ -652,6 +660,11 @@ static void start_waiting_deletion(struct rig *rig)
 }
 
 /* The second client is another process, since one connection keeps its requests in order. */
+static void slow_store_down(struct site *site, uint64_t delay_ns)
+{
+    sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = delay_ns});
+}
+
 static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
 {
     struct site *site = *state;
@@ -661,8 +674,7 @@ static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
     other.scene = rig->scene;
     add_client(&other, "other");
     create_topic(&other, "prices", NULL);
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000,
-                                                                 .slow_ns = 3 * NS_PER_SECOND});
+    slow_store_down(site, 3 * NS_PER_SECOND);
     run(rig, start_waiting_deletion);
     sim_run_for(site->world, 100 * NS_PER_MS);
     (void)delete_by_name(&other, other.topic, 5);
@@ -697,11 +709,6 @@ static bool try_write(struct rig *rig)
 
     memory_free(batch.data);
     return written;
-}
-
-static void slow_store_down(struct site *site, uint64_t delay_ns)
-{
-    sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = delay_ns});
 }
 
 static void check_deletion_under_writes(struct site *site, const char *setting)
@@ -772,12 +779,8 @@ static void writes_resume_after_a_deletion_that_has_failed(void **state)
 static struct rig *orders_behind_their_backup(struct site *site)
 {
     struct rig *rig = orders_with(site, 4);
-    const unsigned behind = (unsigned)(leader_id(rig, "orders") - CLUSTER_NODE_ID_FIRST + 1) % OLD_NODES;
+    const unsigned behind = leave_follower_behind(rig);
 
-    configure(rig, CONFIG_TOPIC, "orders", "unclean.leader.election.enable", "true");
-    sim_process_crash(cluster_node(rig->scene.cluster, behind), SIM_KILL);
-    sim_run_for(site->world, 10 * SETTLE_NS);
-    produce(rig, 0, 3, 0);
     send_change(rig, tier_change_of(TIER_BACKUP, UUID_ZERO));
     sim_run_for(site->world, 10 * SETTLE_NS);
     assert_int_equal(listed(rig, "orders").end_offset, 7);
