@@ -183,6 +183,7 @@ static enum status log_replay_transactions(struct partition_log *log, int64_t of
     }
     const struct producer_state producers = log->producers;
     const struct log_saved saved = log->saved;
+    const bool skipped_damage = log->integrity.skipped_damage;
 
     producer_state_init(&log->producers);
     const enum status status = log_load_producers(log, offset);
@@ -190,6 +191,7 @@ static enum status log_replay_transactions(struct partition_log *log, int64_t of
     producer_state_deinit(&log->producers);
     log->producers = producers;
     log->saved = saved;
+    log->integrity.skipped_damage = skipped_damage;
     return status;
 }
 
@@ -276,7 +278,10 @@ static bool check_record(const struct check_job *job, struct segment *segment)
     if (changed && was_intact) {
         log->integrity.present_end = 0; /* files are rarely deleted alone, so maintenance looks for all of them */
     }
-    if (verify->index_wrong || (changed && segment->aborted.state == TXN_INDEX_PARTIAL)) {
+    /* The rebuild of an index replays the producers too, and so takes in batches that have become readable again. */
+    const bool recovered = segment->damage.count == 0 && log->integrity.skipped_damage;
+
+    if (verify->index_wrong || (changed && (recovered || segment->aborted.state == TXN_INDEX_PARTIAL))) {
         log->integrity.met_damage = true;
         segment->aborted.state = TXN_INDEX_DAMAGED;
     }

@@ -2,7 +2,8 @@
  * goes, with the epochs, into the journal of the log directory, which costs no file of its own. Recovery and truncation
  * load the newest usable copy and replay the batches after it, so a copy only saves time.
  *
- * A stale log saves nothing: its producer state includes batches and markers that a worker has failed to write. */
+ * A stale log saves nothing: its producer state includes batches and markers that a worker has failed to write. Nor
+ * does a log whose replay has skipped damage, because the copy would outlive the damage and pass for complete. */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
@@ -31,6 +32,11 @@
 /* Enough for the headers of a few small batches: what walks headers only must not read what lies between them. */
 #define HEADER_BUFFER_SIZE 4096
 
+static bool log_may_save(const struct partition_log *log)
+{
+    return !log->offload.stale && !log->integrity.skipped_damage;
+}
+
 /* Clients make up as many producers as they like, and the times and offsets that have a log roll: going through all of
  * them again and again would hold up the loop. The next start looks at the batches of a minute more. */
 static bool log_snapshot_may_wait(const struct partition_log *log)
@@ -50,7 +56,7 @@ enum status log_write_snapshot(struct partition_log *log, int64_t offset)
     struct buffer contents;
     enum status status;
 
-    if (offset == 0 || log->offload.stale || log_snapshot_may_wait(log) || partition_log_forgot_producers(log)) {
+    if (offset == 0 || !log_may_save(log) || log_snapshot_may_wait(log) || partition_log_forgot_producers(log)) {
         return STATUS_OK;
     }
     buffer_init(&contents);
@@ -97,7 +103,7 @@ void partition_log_save_producers(struct partition_log *log, bool again, struct 
     static const struct segment_rest grows = {.base_offset = OFFSET_NONE};
     const bool saved = log->saved.journal_offset > log->saved.snapshot_offset; /* OFFSET_NONE is below all */
 
-    if (log->queue.count == 0 && log->offload.writer == NULL && !log->offload.stale &&
+    if (log->queue.count == 0 && log->offload.writer == NULL && log_may_save(log) &&
         (partition_log_unsaved(log) || (again && saved && log->failure == STATUS_OK))) {
         log_save(log, &grows, out);
     }
@@ -105,7 +111,7 @@ void partition_log_save_producers(struct partition_log *log, bool again, struct 
 
 bool partition_log_ends_unsaved(const struct partition_log *log)
 {
-    return partition_log_unsettled(log) && log->queue.count == 0 && !log->offload.stale;
+    return partition_log_unsettled(log) && log->queue.count == 0 && log_may_save(log);
 }
 
 void partition_log_save_end(struct partition_log *log, struct buffer *out)
@@ -191,6 +197,7 @@ static enum status log_scan_producers(struct partition_log *log, int64_t offset,
         uint32_t position = 0;
         enum status status;
 
+        log->integrity.skipped_damage |= segment_damage_from(&segment->damage, offset) != NULL;
         if (segment->size == 0 || segment->end_offset <= offset) {
             continue;
         }
@@ -311,6 +318,14 @@ static void log_doubt_sequences(struct partition_log *log)
     }
 }
 
+void log_end_skipped_transactions(struct partition_log *log)
+{
+    if (log->integrity.skipped_damage && !partition_log_damage(log, NULL)) {
+        producer_state_end_transactions_before(&log->producers, log->log_start);
+        log->integrity.skipped_damage = false;
+    }
+}
+
 enum status log_load_producers_from(struct partition_log *log, const struct log_journal_entry *entry,
                                     int64_t snapshot_max, struct offset_list *snapshots)
 {
@@ -320,6 +335,7 @@ enum status log_load_producers_from(struct partition_log *log, const struct log_
     enum status status;
 
     log->saved = (struct log_saved){.snapshot_offset = OFFSET_NONE, .journal_offset = OFFSET_NONE};
+    log->integrity.skipped_damage = false;
     if (entry != NULL && log_decode_snapshot(log, entry->snapshot, entry->offset) == STATUS_OK) {
         log->saved.journal_offset = entry->offset;
     }
@@ -341,6 +357,7 @@ enum status log_load_producers_from(struct partition_log *log, const struct log_
     status = log_scan_producers(log, from, (struct space){headers, sizeof(headers)});
     producer_state_commit(&log->producers);
     log_doubt_sequences(log);
+    log_end_skipped_transactions(log);
     return status;
 }
 

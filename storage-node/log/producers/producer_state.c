@@ -478,6 +478,16 @@ void producer_state_forget_idempotent(struct producer_state *state)
     }
 }
 
+void producer_state_end_transactions_before(struct producer_state *state, int64_t offset)
+{
+    for (struct producer *producer = state->first_open, *next; producer != NULL; producer = next) {
+        next = producer->opened_after;
+        if (producer->txn_first_offset < offset && producer_state_last_offset(state, producer->id) < offset) {
+            producer_end(state, producer);
+        }
+    }
+}
+
 void producer_state_forget_copied(struct producer_state *state, int64_t copied_end, int64_t ids_end)
 {
     struct producer *producer;

@@ -129,6 +129,8 @@ void producer_state_rollback(struct producer_state *state);
 size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int64_t expiry_ms);
 /* Forgets every producer that has never had a transaction here, so that its next batch may have any sequence. */
 void producer_state_forget_idempotent(struct producer_state *state);
+/* Ends, without an outcome, each open transaction that has no batch at or after `offset`. */
+void producer_state_end_transactions_before(struct producer_state *state, int64_t offset);
 /* See partition_log_forget_copied in log/markers.h. */
 void producer_state_forget_copied(struct producer_state *state, int64_t copied_end, int64_t ids_end);
 /* Whether the producer has a transaction open in this epoch. */

@@ -809,6 +809,57 @@ static void a_lost_marker_does_not_open_its_transaction_again(void **state)
     assert_int_equal(partition_log_first_unstable(world->log, partition_log_end_offset(world->log)), OFFSET_NONE);
 }
 
+static int64_t first_unstable(const struct world *world)
+{
+    return partition_log_first_unstable(world->log, partition_log_end_offset(world->log));
+}
+
+/* Leaves the transaction of fill_with_abort open in the newest snapshot. Its marker is in the second segment. */
+static void stop_without_later_snapshots(struct world *world)
+{
+    fill_with_abort(world, 3, 10);
+    stop(world, STOP_POWER);
+    for (int64_t offset = SEGMENT_RECORDS + 1; offset <= (int64_t)world->sent_count; offset++) {
+        (void)!path_remove(&world->memory.disk, part_path(offset, SEGMENT_SNAPSHOT));
+    }
+}
+
+static void a_transaction_does_not_outlive_the_damage_that_hid_its_marker(void **state)
+{
+    struct world *world = *state;
+
+    for (enum stop how = 0; how < STOP_COUNT; how++) {
+        stop_without_later_snapshots(world);
+        flip(world, 5, 8 * (RECORD_BATCH_HEADER_SIZE + 2));
+        start_as_leader(world, STOP_POWER);
+        assert_true(partition_log_damage(world->log, NULL));
+        world_fill(world, 2 * SEGMENT_RECORDS, 100); /* a roll would save the producers */
+        assert_int_equal(partition_log_delete_before(world->log, 5, RECORDS), STATUS_OK);
+        assert_int_equal(first_unstable(world), 1);
+        assert_int_equal(partition_log_delete_before(world->log, 6, RECORDS), STATUS_OK);
+        world->log_start = 6;
+        stop(world, how);
+        start_as_leader(world, how);
+        assert_false(partition_log_damage(world->log, NULL));
+        assert_int_equal(first_unstable(world), OFFSET_NONE);
+    }
+}
+
+static void a_marker_that_is_readable_again_ends_its_transaction(void **state)
+{
+    struct world *world = *state;
+
+    stop_without_later_snapshots(world);
+    flip(world, 5, 8 * (RECORD_BATCH_HEADER_SIZE + 2));
+    start_as_leader(world, STOP_POWER);
+    assert_int_equal(first_unstable(world), 1);
+    flip(world, 5, 8 * (RECORD_BATCH_HEADER_SIZE + 2));
+    scrub(world, 1 << 20);
+    reindex(world);
+    assert_int_equal(first_unstable(world), OFFSET_NONE);
+    assert_int_equal(aborts_in(world, 0, 4), 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
 
 int main(void)
@@ -857,6 +908,8 @@ int main(void)
         TEST(a_transaction_whose_marker_is_lost_does_not_count_as_committed),
         TEST(a_segment_that_is_put_back_gets_its_transaction_index_again),
         TEST(a_lost_marker_does_not_open_its_transaction_again),
+        TEST(a_transaction_does_not_outlive_the_damage_that_hid_its_marker),
+        TEST(a_marker_that_is_readable_again_ends_its_transaction),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
