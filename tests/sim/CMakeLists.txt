@@ -97,6 +97,8 @@ else()
     sim_seeds(search mirror 815097015..815097015) # a recovery replays an abort whose records compaction has removed
     sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)
+    sim_seeds(search tier 687..687) # retention deletes the damage that hid a transaction's marker from a follower
+    sim_seeds(search tier 1000..1000) # an expired segment is damaged before its file is deleted
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
     sim_seeds(search tier 815080804..815080804) # a node needs longer for a metadata snapshot than the log keeps its tail
     sim_seeds(search tier 815092940..815092940) # the metadata is restored from before the reversal of a tiered mirror

@@ -1,6 +1,7 @@
 /* See stored_log.h. */
 #include "tests/sim/checkers/stored_log.h"
 
+#include "common/base/integers.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_state.h"
 #include "tests/sim/damage/damage.h"
@@ -173,11 +174,23 @@ void stored_strays_walk(const struct cluster *cluster, int32_t node_id, const st
     }
 }
 
-/* The uploaded batches before the first segment of `log`, which may be NULL. */
-static void walk_archive(const struct walk *walk, const struct archive_log *uploaded, const struct sim_inode *log)
+/* The base offset of the first segment to read; INT64_MAX if `log` is NULL or has none. Like a consumer, a walk of a
+ * range gets uploaded records from the store once their segment has expired, even if its file is still there. */
+static int64_t first_segment_base(const struct walk *walk, const struct archive_log *uploaded,
+                                  const struct sim_inode *log)
 {
-    int64_t base = -1;
-    const int64_t end = log != NULL && stored_segment_next(log, &base) != NULL ? base : INT64_MAX;
+    const int64_t expired_end = walk->to > 0 ? int64_min(walk->replica->log->log_start, uploaded->end) : 0;
+    int64_t first = INT64_MAX;
+
+    for (int64_t base = -1; log != NULL && stored_segment_next(log, &base) != NULL;) {
+        first = first == INT64_MAX || base <= expired_end ? base : first;
+    }
+    return first;
+}
+
+/* The uploaded batches before `end`. */
+static void walk_archive(const struct walk *walk, const struct archive_log *uploaded, int64_t end)
+{
     const size_t first = archive_seek(uploaded, walk->from > uploaded->start ? walk->from : uploaded->start);
 
     for (size_t i = first; i < uploaded->batch_count && uploaded->batches[i].header.base_offset < end; i++) {
@@ -199,7 +212,10 @@ static void walk_replica(const struct cluster *cluster, int32_t node_id, struct 
               ? names_resolve(disk_root(walk.node->disk), walk.replica->log->files.directory)
               : NULL;
     if (uploaded != NULL) {
-        walk_archive(&walk, uploaded, log);
+        const int64_t base = first_segment_base(&walk, uploaded, log);
+
+        walk_archive(&walk, uploaded, base);
+        walk.from = int64_max(walk.from, base);
     }
     if (log != NULL) {
         walk_directory(&walk, log);
