@@ -99,6 +99,7 @@ else()
     sim_seeds(search tier 1..40 41..80)
     sim_seeds(search tier 687..687) # retention deletes the damage that hid a transaction's marker from a follower
     sim_seeds(search tier 1000..1000) # an expired segment is damaged before its file is deleted
+    sim_seeds(search tier 1520..1520) # the clocks are put forward while a scheduled record waits
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it
     sim_seeds(search tier 815080804..815080804) # a node needs longer for a metadata snapshot than the log keeps its tail
     sim_seeds(search tier 815092940..815092940) # the metadata is restored from before the reversal of a tiered mirror

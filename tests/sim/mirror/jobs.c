@@ -7,6 +7,7 @@
 #include "common/wire/error.h"
 #include "tests/sim/checkers/excuses.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/mirror/orders.h"
 #include "tests/sim/mirror/visitors.h"
 #include "tests/sim/situations.h"
@@ -23,8 +24,6 @@
 #define HEARTBEAT_NS (1500 * NS_PER_MS)
 #define DELAY_LEAST_MS 1500
 #define DELAY_MOST_MS 12000
-/* The skew and drift of the nodes' wall clocks. */
-#define CLOCK_SLACK_MS 700
 #define FETCH_WAIT_MS 50
 #define ACCEPT 1
 #define PRODUCE_ONE_IN 3
@@ -116,7 +115,7 @@ static void worker_take(const struct job_worker *worker, const struct record *re
     const uint32_t number = record->value.size == sizeof(number) ? load_u32(record->value.data) : UINT32_MAX;
     struct job *job = number < jobs->count ? &jobs->rows[number] : NULL;
 
-    if (job == NULL || job->due_ms > world_ms(jobs) + CLOCK_SLACK_MS) {
+    if (job == NULL || job->due_ms > clocks_peak_ms(jobs->pair->sites[worker->site].cluster)) {
         sim_fail(world, "M12: the job at offset %" PRId64 " is not due, or was never sent", record->offset);
         return;
     }

@@ -2,7 +2,7 @@
  * takes them in a share group, while its site is the source.
  *
  *     M11 every acknowledged job is delivered at one of the sites, unless a failover has lost it
- *     M12 no job is delivered before it is due
+ *     M12 no job is delivered before it is due by a clock of the delivering cluster
  *     M13 after `promote`, no job below the group's start offset is delivered again
  *     M24 the mirror comes to have the group's configs, and `promote` brings all changes from before it began
  *     M25 after the cut-over, the link changes none of them */

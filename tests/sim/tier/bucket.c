@@ -3,6 +3,7 @@
 
 #include "common/tier/tier.h"
 #include "tests/sim/checkers/peek.h"
+#include "tests/sim/clocks.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/thresholds.h"
 #include "tests/sim/world/process.h"
@@ -156,24 +157,13 @@ struct settling {
     char lack[LACK_SIZE]; /* empty: nothing */
 };
 
-static struct sim_process *bucket_server(const struct bucket *bucket, unsigned index)
-{
-    const struct cluster *cluster = bucket->scene->cluster;
-    const unsigned controllers = cluster_controller_count(cluster);
-
-    if (index < controllers) {
-        return cluster_controller(cluster, index);
-    }
-    return index - controllers < cluster_node_count(cluster) ? cluster_node(cluster, index - controllers) : NULL;
-}
-
 int64_t bucket_align_clocks(const struct bucket *bucket)
 {
     const struct sim_world *world = bucket->scene->world;
     struct sim_process *server;
     const int64_t peak_ms = archive_latest_ms(bucket->archive);
 
-    for (unsigned i = 0; (server = bucket_server(bucket, i)) != NULL; i++) {
+    for (unsigned i = 0; (server = clocks_server(bucket->scene->cluster, i)) != NULL; i++) {
         const int64_t behind_ms = peak_ms - clock_wall_ms(&server->clock, world->now_ns);
 
         if (behind_ms > 10 * SIM_CLOCK_SKEW_MS) {
