@@ -144,6 +144,7 @@ struct backups {
     struct copy_downloads downloads;
     struct worker_share share;
     struct env_timer request_timer; /* runs while the shard owes an answer to a topic's request for a backup */
+    int64_t next_sequence; /* above that of every manifest that the shard has tried to store, for any partition */
     uint64_t failures;
     uint64_t damaged; /* as in struct backups_status */
     bool stopping;

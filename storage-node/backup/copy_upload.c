@@ -275,6 +275,17 @@ static struct store_name upload_name(const struct copy_upload *upload, enum stor
                                                  .random = env_random(upload->shard->env)});
 }
 
+/* The listing does not show a manifest whose put has timed out and lands later. With the same sequence as this one, it
+ * could pass for the newer of the two. */
+static void upload_name_manifest(struct copy_upload *upload)
+{
+    struct backups *backups = upload->shard->backups;
+
+    upload->next.sequence = int64_max(upload->next.sequence, backups->next_sequence);
+    backups->next_sequence = upload->next.sequence + 1;
+    upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
+}
+
 /* Begins the manifest at the log's start, without objects. */
 static void upload_rewind(struct copy_upload *upload, const struct partition *partition)
 {
@@ -461,7 +472,7 @@ static void upload_continue(void *context)
         upload_note_last_epoch(&upload->next, partition->log);
         upload->next.written_ms = upload_time(upload);
         upload->pinned = tier_is_being_restored(upload->shard->image, upload->partition.topic_id);
-        upload->name = upload_name(upload, STORE_KIND_MANIFEST, upload->next.sequence);
+        upload_name_manifest(upload);
         upload_run(upload, upload_finish_work, upload_finished);
     } else {
         upload_end(&upload->task,

@@ -115,6 +115,32 @@ static void a_lost_manifest_is_reported_across_restarts_until_a_repair(void **st
     assert_false(reports(rig, "backup_damaged", ""));
 }
 
+/* Removes the newest manifest of "orders", as if its put were still on the way, and returns its sequence. */
+static int64_t hold_back_newest_manifest(struct site *site)
+{
+    struct store_inventory manifests = {0};
+    struct store_key key;
+
+    assert_int_equal(store_inventory_load(&manifests, sim_store_of(site->store, NULL), &(struct store_call){0},
+                                          copies_of(&site->old, "orders", STORE_KIND_MANIFEST).text),
+                     STATUS_OK);
+    assert_true(store_name_parse(string_of(manifests.items[manifests.count - 1].name.text), &key));
+    remove_object(site, STORE_KIND_MANIFEST, manifests.count - 1);
+    store_inventory_deinit(&manifests);
+    return key.number;
+}
+
+static void a_manifest_that_lands_late_is_older_than_its_successor(void **state)
+{
+    struct site *site = *state;
+
+    (void)orders_with_backups(site, 2);
+    const int64_t late = hold_back_newest_manifest(site);
+
+    (void)back_up_a_record(site);
+    assert_true(hold_back_newest_manifest(site) > late);
+}
+
 static void a_download_fetches_a_small_object_in_one_request(void **state)
 {
     struct site *site = *state;
@@ -276,6 +302,7 @@ int main(void)
         TEST(a_backup_makes_five_requests_however_many_are_retained),
         TEST(earlier_backups_that_have_lost_an_object_are_no_longer_listed),
         TEST(a_lost_manifest_is_reported_across_restarts_until_a_repair),
+        TEST(a_manifest_that_lands_late_is_older_than_its_successor),
         TEST(a_download_fetches_a_small_object_in_one_request),
         TEST(an_object_stays_as_long_as_the_last_backup_that_has_it),
         TEST(periodic_backups_use_the_workers_and_let_no_job_wait),
