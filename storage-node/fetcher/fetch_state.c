@@ -611,6 +611,15 @@ static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes
     }
 }
 
+/* Has a worker record how far the leader has compacted. The records are fetched again afterwards, and if the worker
+ * cannot start, that response leads here again. */
+static void fetch_state_inherit_compaction(struct fetch_state *follow, int64_t compacted_end)
+{
+    fetch_state_pause(follow);
+    (void)replica_set_cut(follow->fetchers->options.replicas, follow->partition,
+                          &(struct replica_cut){.reason = DISCARD_NOTHING, .compacted_end = compacted_end});
+}
+
 /* Handles a response for a log whose repair is due, or was when the request was sent: replica_repair.h. */
 static void fetch_state_repair(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
@@ -700,6 +709,10 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
     if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
         fetch_state_refetch_compacted(follow);
+        return;
+    }
+    if (result->records.size > 0 && partition_must_inherit_compaction(partition, result->compacted_end)) {
+        fetch_state_inherit_compaction(follow, result->compacted_end);
         return;
     }
     if (result->records.size > 0) {

@@ -1,6 +1,7 @@
 /* The log's record of how far it is compacted and purged, kept true across restarts, truncation and recopying. */
 #include "storage-node/log/log_state.h"
 
+#include "common/base/assert.h"
 #include "common/base/integers.h"
 #include "common/env/disk.h"
 #include "storage-node/log/compacted_end.h"
@@ -61,6 +62,18 @@ void log_note_compacted(struct partition_log *log, const struct compaction_state
 int64_t partition_log_compacted_end(const struct partition_log *log)
 {
     return int64_max(log->compacted.state.compacted_end, log->compacted.state.begun_end);
+}
+
+enum status partition_log_inherit_compaction(struct partition_log *log, int64_t compacted_end)
+{
+    ASSERT(log->env == NULL && compacted_end > partition_log_compacted_end(log));
+    log->compacted.state.begun_end = compacted_end;
+    log->files.cache = file_cache_create(log->files.disk, 1);
+    enum status status = log_make(log);
+
+    log_destroy_cache(log);
+    status = status == STATUS_OK ? compaction_file_write(&log->files, &log->compacted.state) : status;
+    return log_failure_passes(status) ? STATUS_OK : status;
 }
 
 void log_note_empty_batches(struct partition_log *log, int64_t end)

@@ -382,6 +382,9 @@ bool partition_tail_may_be_discarded(const struct partition *partition, int64_t 
 /* Whether a reversal has discarded the marker of a transaction that compaction has already passed. The new source
  * aborts that transaction, but here its records may have replaced earlier ones. The partition must be online. */
 bool partition_lost_compacted_marker(const struct partition *partition);
+/* Whether an online follower has to record its leader's `compacted_end` before it appends that leader's records. It may
+ * lead when a reversal discards the records that have replaced those which it never got. */
+bool partition_must_inherit_compaction(const struct partition *partition, int64_t compacted_end);
 /* Whether the partition is a reversed, compacted mirror that has committed nothing beyond the cut. Its leader may have
  * emptied its log in order to copy it again (copy_rules.h, M3). */
 bool partition_may_be_recopied(const struct partition *partition);

@@ -18,7 +18,7 @@ struct compaction_state {
     int64_t purged_end;    /* everything purged from this log, or from one that it was copied from, lies below */
     int64_t purge_due_ms;  /* wall clock: a compaction from then on finds something to purge; 0: nothing is pending */
     int64_t held_end;      /* something below this offset was kept only because a replica lacks it; 0: nothing was */
-    int64_t begun_end;     /* a pass up to here has replaced segments, and may not have ended; 0: none */
+    int64_t begun_end;     /* an unfinished pass, or a leader's, has used the records below; 0: none */
     int32_t purged_epoch;  /* purged_end refers to records of this leader epoch and earlier ones */
     int32_t recopy_epoch;  /* see partition_log_recopy_epoch */
 };

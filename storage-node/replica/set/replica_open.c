@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "common/metadata/topic_partition.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/compacted_end.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/tail_directory.h"
@@ -191,6 +192,8 @@ static void replica_cut_work(struct replica_job *job)
     }
     if (job->cut.reindex) {
         job->status = partition_log_reindex(job->log);
+    } else if (job->cut.compacted_end > 0) {
+        job->status = partition_log_inherit_compaction(job->log, job->cut.compacted_end);
     } else if (job->cut.reason == DISCARD_NOTHING && job->adopted.size == 0) {
         replica_job_reopen(job);
         return;

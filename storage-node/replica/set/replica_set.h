@@ -239,6 +239,7 @@ struct replica_cut {
     bool drops_head;      /* with `restart`: the mirror's source has never had the log's first records */
     /* For the log to adopt or recall (earlier_producers.h); size 0: none. Borrowed for the call. */
     struct bytes producers;
+    int64_t compacted_end; /* with DISCARD_NOTHING: it is enough to inherit this from the leader; 0: none */
     bool reindex;          /* with DISCARD_NOTHING: rebuilding the log's damaged indexes is enough */
     struct log_copy *copy; /* with DISCARD_NOTHING: the log moves to where this was made; or NULL */
 };

@@ -6,6 +6,7 @@
 #include "common/env/disk.h"
 #include "common/wire/error.h"
 #include "storage-node/log/aging/log_append_times.h"
+#include "storage-node/log/compacted_end.h"
 #include "storage-node/log/earlier_producers.h"
 #include "storage-node/log/segment/backfill.h"
 #include "storage-node/replica/followers.h"
@@ -272,6 +273,7 @@ void partition_fetch_offsets(const struct partition_fetch *read, struct read_res
     result->log_start_offset = read_start(read);
     result->purged_end = partition_log_purged_end(partition->log);
     result->replicated_end = read->isolation == READ_REPLICA ? partition_replicated_end(partition) : 0;
+    result->compacted_end = read->isolation == READ_REPLICA ? partition_log_compacted_end(partition->log) : 0;
     result->recopy_epoch = read->isolation == READ_REPLICA ? partition_log_recopy_epoch(partition->log) : 0;
     result->tiered = read->isolation == READ_REPLICA && partition_is_tiered(partition);
 }

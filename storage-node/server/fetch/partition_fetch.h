@@ -79,6 +79,7 @@ struct read_result {
     int64_t last_stable_offset;    /* -1 if high_watermark is -1 */
     int64_t log_start_offset;
     int64_t replicated_end; /* for followers (replica_purge.h); else 0 */
+    int64_t compacted_end;  /* likewise */
     int32_t recopy_epoch;   /* likewise */
     int64_t appended_ms;    /* for followers and mirrors: partition_log_appended_ms at the end of `slice` */
     int64_t purged_end;     /* sent to followers, and to mirrors that ask for it */

@@ -75,6 +75,7 @@ void response_builder_add(struct response_builder *builder, struct string topic,
     entry->aborted_transactions = result->aborted;
     entry->preferred_read_replica = result->preferred_replica;
     entry->replicated_end = result->replicated_end;
+    entry->compacted_end = result->compacted_end;
     entry->recopy_epoch = result->recopy_epoch;
     entry->appended_ms = result->appended_ms;
     entry->tiered = result->tiered;

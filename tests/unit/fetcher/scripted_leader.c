@@ -144,6 +144,7 @@ void tell(const struct told *told)
     partition.log_start_offset = told->log_start;
     partition.replicated_end = told->replicated_end;
     partition.purged_end = told->purged_end;
+    partition.compacted_end = told->compacted_end;
     partition.joining = told->joining;
     partition.first_batch_epoch = told->first_batch_epoch;
     partition.aborted_transactions_count = -1;

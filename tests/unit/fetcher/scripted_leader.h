@@ -38,6 +38,7 @@ struct told {
     struct bytes records;
     int64_t replicated_end;
     int64_t purged_end;
+    int64_t compacted_end;
     int32_t first_batch_epoch;
     bool joining;
     bool damaged; /* with diverging_end, which a replica then needs to join the ISR */

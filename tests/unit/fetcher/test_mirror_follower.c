@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/metadata/features.h"
 #include "common/wire/error.h"
+#include "storage-node/log/compacted_end.h"
 #include "storage-node/log/log_state.h"
 
 #define TRANSACTION_OFFSET 3
@@ -68,6 +69,46 @@ static void a_log_is_copied_again_after_the_promotion(void **state)
 {
     (void)state;
     assert_int_equal(offset_after_reversal(CUT_OFFSET, false, true), 0);
+}
+
+/* Copies the start of a transaction from a leader that has compacted it. Returns the follower's compacted end. */
+static int64_t compacted_end_after_copy(int64_t compacted_end, int32_t cut_epoch)
+{
+    const struct space open = batch_make(&(struct batch_recipe){.records = 2, .producer_id = 7, .transactional = true});
+    struct partition_role role = role_under(LEADER_ID, EPOCH);
+
+    role.mirror = (struct mirror_role){.cut_epoch = cut_epoch, .cut_offset = CUT_OFFSET};
+    partition_set_role(follower(), &role);
+    batch_assign(open, 1, EPOCH - 1);
+    for (int response = 0; response < 2 && partition_log_end_offset(follower()->log) == 0; response++) {
+        tell(&(struct told){
+            .high_watermark = 9, .compacted_end = compacted_end, .records = bytes_of(open.data, open.size)});
+        world_sleep(&leader.fixture->world, 20 * NS_PER_MS);
+        while (take()) {
+        }
+    }
+    memory_free(open.data);
+    assert_int_equal(partition_log_end_offset(follower()->log), TRANSACTION_OFFSET);
+    assert_false(partition_lost_compacted_marker(follower()));
+    return partition_log_compacted_end(follower()->log);
+}
+
+static void a_copy_inherits_the_leaders_compacted_end(void **state)
+{
+    (void)state;
+    assert_int_equal(compacted_end_after_copy(CUT_OFFSET, 0), CUT_OFFSET);
+}
+
+static void a_copy_after_a_reversal_inherits_an_end_beyond_the_cut(void **state)
+{
+    (void)state;
+    assert_int_equal(compacted_end_after_copy(CUT_OFFSET + 1, EPOCH), CUT_OFFSET + 1);
+}
+
+static void a_copy_after_a_reversal_does_not_seem_to_have_lost_a_marker(void **state)
+{
+    (void)state;
+    assert_int_equal(compacted_end_after_copy(CUT_OFFSET, EPOCH), 0);
 }
 
 static void an_empty_log_that_has_missed_the_cut_restarts(void **state)
@@ -255,6 +296,11 @@ static void an_eligible_log_awaits_consent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_copy_inherits_the_leaders_compacted_end, setup_follower, teardown_follower),
+        cmocka_unit_test_setup_teardown(a_copy_after_a_reversal_inherits_an_end_beyond_the_cut, setup_follower,
+                                        teardown_follower),
+        cmocka_unit_test_setup_teardown(a_copy_after_a_reversal_does_not_seem_to_have_lost_a_marker, setup_follower,
+                                        teardown_follower),
         cmocka_unit_test_setup_teardown(an_empty_log_that_has_missed_the_cut_restarts, setup_follower,
                                         teardown_follower),
         cmocka_unit_test_setup_teardown(a_log_that_has_compacted_the_transaction_is_copied_again, setup_follower,

@@ -571,6 +571,22 @@ static void a_purge_ends_the_recopy_epoch_once_all_have_the_copy(void **state)
     assert_int_equal(partition_log_purged_end(world->log), 4);
 }
 
+static void an_inherited_compacted_end_lasts_until_the_log_is_emptied(void **state)
+{
+    struct world *world = *state;
+
+    partition_log_detach(world->log);
+    assert_int_equal(partition_log_inherit_compaction(world->log, 9), STATUS_OK);
+    partition_log_attach(world->log, &world->env, world->cache, NULL, NULL);
+    put(world, "aa");
+    seal(world);
+    assert_int_equal(compact(world), 1);
+    restart(world);
+    assert_int_equal(partition_log_compacted_end(world->log), 9);
+    assert_int_equal(partition_log_restart(world->log, 0), STATUS_OK);
+    assert_int_equal(partition_log_compacted_end(world->log), 0);
+}
+
 static void reopen_with_file(struct world *world, struct string text)
 {
     world_stop(world);
@@ -729,6 +745,7 @@ int main(void)
         cmocka_unit_test(a_crash_leaves_a_compacted_log_whole_or_restarted),
         TEST(an_inherited_purge_ends_where_a_later_epoch_begins),
         TEST(a_purge_ends_the_recopy_epoch_once_all_have_the_copy),
+        TEST(an_inherited_compacted_end_lasts_until_the_log_is_emptied),
         TEST(the_file_of_an_earlier_release_is_read_and_a_damaged_one_ignored),
         TEST(a_truncation_waits_for_the_compaction_that_it_cancels),
         TEST(the_maximum_lag_overrides_the_dirty_ratio_and_survives_a_restart),

@@ -65,11 +65,13 @@ static void a_follower_learns_how_far_all_replicas_are_and_what_is_purged(void *
     lead(fixture, 1, 1, 1);
     store(fixture, 1);
     assert_int_equal(partition_log_inherit_purge(events(fixture, 1)->log, 1, 1, 1), STATUS_OK);
+    events(fixture, 1)->log->compacted.state.compacted_end = 1;
     (void)name(fixture, 1, 0);
     send_fetch(fixture);
     assert_true(answered(fixture));
     assert_int_equal(told(fixture, 1)->high_watermark, 1);
     assert_int_equal(told(fixture, 1)->replicated_end, 0);
+    assert_int_equal(told(fixture, 1)->compacted_end, 1);
     assert_int_equal(told(fixture, 1)->purged_end, 1);
     assert_int_equal(told(fixture, 1)->recopy_epoch, 1);
     (void)name(fixture, 1, 1);
