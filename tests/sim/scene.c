@@ -73,7 +73,7 @@ void *scene_state(const struct scene *scene, const char *name)
 bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(void *context), void *context,
                        const char *what)
 {
-    const uint64_t bound_ns = sim_bound_ns(scene->world, limit_ns);
+    const uint64_t bound_ns = sim_bound_ns(scene->world, limit_ns) + sim_jobs_left_ns(scene->world);
     const bool happened = sim_run_until(scene->world, reached, context, bound_ns);
 
     if (!happened) {

@@ -21,6 +21,7 @@ struct job_run {
     struct sim_lane *lane;
     struct env_job *job;
     struct sim_loop *loop; /* gets the job back; NULL if it has no `done` */
+    uint64_t end_ns;       /* when the cost of its work has passed; 0 before the work */
     bool worked;
 };
 
@@ -68,6 +69,7 @@ static void job_fire(struct sim_event *event)
     run->worked = true;
     sim_note(world, process->index, UINT64_C(0x10b));
     if (process_execute(process, NULL, true, job_call, run->job)) {
+        run->end_ns = world->now_ns + world->cost_ns;
         sim_event_schedule(world, &run->event, world->cost_ns + sim_between(world, 0, RETURN_MOST_NS));
     }
 }
@@ -127,6 +129,22 @@ void lanes_init(struct sim_process *process)
 void sim_lane_delay(struct sim_process *process, enum env_lane lane, uint64_t most_ns)
 {
     process->lanes[lane].delay_ns = most_ns;
+}
+
+uint64_t sim_jobs_left_ns(const struct sim_world *world)
+{
+    uint64_t end_ns = world->now_ns;
+
+    for (unsigned i = 0; i < world->process_count; i++) {
+        for (int lane = 0; lane < ENV_LANE_COUNT; lane++) {
+            LIST_EACH(link, &world->processes[i]->lanes[lane].runs) {
+                const struct job_run *run = LIST_ENTRY(link, struct job_run, link);
+
+                end_ns = run->end_ns > end_ns ? run->end_ns : end_ns;
+            }
+        }
+    }
+    return end_ns - world->now_ns;
 }
 
 void lanes_abandon(struct sim_process *process)
