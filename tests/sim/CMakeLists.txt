@@ -76,6 +76,8 @@ if(MILLRACE_SANITIZE)
 else()
     add_dependencies(searches millrace-sim)
     sim_seeds(search cluster 1..50 51..100 101..150 151..200 201..250 251..300)
+    sim_seeds(search cluster 1084..1084) # a recovery that has begun on a slow disk lasts into the calm spell
+    sim_seeds(search cluster 1890..1890) # a removed replica's damaged epoch file names a later epoch
     sim_seeds(search cluster 815094671..815094671) # one sync of a slow disk takes more than 10 s
     sim_seeds(search cluster 815095599..815095599) # a leader skips first records that were never committed
     sim_seeds(search cluster 815095177..815095177) # a leader that has lost its tail has no earlier record either
@@ -93,6 +95,8 @@ else()
     sim_seeds(search steady 1..60 23..23) # that one has failed once
     sim_seeds(search mirror 1..40)
     sim_seeds(search mirror 314..314) # a follower diverges where the leader's damage hides the start of an epoch
+    sim_seeds(search mirror 467..467) # a replica that has copied a compacted log leads at a reversal
+    sim_seeds(search mirror 680..680) # damage hides the start of an epoch in which its leader has committed alone
     sim_seeds(search mirror 1456..1456) # a damaged leader refuses its eligible follower at a guessed start of an epoch
     sim_seeds(search mirror 815097015..815097015) # a recovery replays an abort whose records compaction has removed
     sim_seeds(search registry 1..60)

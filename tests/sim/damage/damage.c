@@ -52,6 +52,8 @@ struct incident {
     uint32_t incarnation; /* of the node, when it happened */
     bool removes;         /* records are gone from its files */
     bool in_segment; /* a move or a truncation may copy the bad bytes into a new file */
+    bool in_epochs;       /* the file of its leader epochs is damaged */
+    bool put_back;        /* the operator has had to put its files back */
     bool elects;          /* it is made the leader whenever it is in sync */
     int64_t committed;    /* another replica had the records below */
     int64_t start;        /* the log start offset when it was last seen */
@@ -93,7 +95,7 @@ static const struct incident *find_pending(const struct damage *damage, struct u
     return NULL;
 }
 
-static const struct incident *first_pending(const struct damage *damage)
+static struct incident *first_pending(struct damage *damage)
 {
     for (size_t i = 0; i < damage->incident_count; i++) {
         if (damage->incidents[i].pending != NULL) {
@@ -191,6 +193,7 @@ static bool incident_prepare(const struct damage *damage, const struct topic_ima
     incident->removes =
         order->file >= REPLICA_DIRECTORY || (order->file <= REPLICA_ACTIVE_SEGMENT && order->fault >= FAULT_SHORT);
     incident->in_segment = order->file <= REPLICA_ACTIVE_SEGMENT;
+    incident->in_epochs = order->file == REPLICA_EPOCHS;
     incident->elects = draw(damage, 2) == 0;
     incident->start = INT64_MAX;
     incident->pending = "it was just damaged";
@@ -486,7 +489,10 @@ static const char *incident_pending(const struct damage *damage, struct incident
     char directory[REPLICA_PATH_SIZE];
 
     if (!ids_have(row->replicas, row->replica_count, id)) {
-        return replica_files_find(process, incident->name, directory) ? "it was removed, but not its files" : NULL;
+        /* A node keeps a copy whose epochs seem to be newer than its removal (decision 14). */
+        return !incident->in_epochs && replica_files_find(process, incident->name, directory)
+                   ? "it was removed, but not its files"
+                   : NULL;
     }
     if (replica == NULL) {
         return "it is offline";
@@ -537,14 +543,36 @@ static bool all_are_repaired(void *context)
     return first_pending(context) == NULL;
 }
 
+/* A leader that has committed records alone has no successor, and no follower may continue after damage that hides the
+ * start of an epoch (decision 71). Then docs/damage.md has the operator put the file back. Returns whether it was. */
+static bool put_back_without_source(const struct damage *damage, const struct incident *incident)
+{
+    struct sim_process *process = cluster_node(damage->scene->cluster, incident->node);
+    const struct partition *replica =
+        peek_replica(damage->scene->cluster, node_id(incident->node), incident->topic_id, incident->partition);
+    struct log_damage found;
+
+    if (replica == NULL || !replica->role.leader || replica->role.isr_count > 1 || replica->role.has_eligible ||
+        !partition_log_damage(replica->log, &found) || !partition_log_guesses_epoch_start(replica->log, found.to)) {
+        return false;
+    }
+    replica_files_put_back(process, replica->log->files.directory);
+    sim_process_crash(process, SIM_KILL);
+    sim_process_start(process);
+    return true;
+}
+
 bool damage_await_repairs(struct damage *damage)
 {
     const struct scene *scene = damage->scene;
 
-    if (!all_are_repaired(damage) && !sim_run_until(scene->world, all_are_repaired, damage, SCENE_PATIENCE_NS)) {
-        const struct incident *incident = first_pending(damage);
+    while (sim_failure(scene->world) == NULL && !all_are_repaired(damage) &&
+           !sim_run_until(scene->world, all_are_repaired, damage, SCENE_PATIENCE_NS)) {
+        struct incident *incident = first_pending(damage);
 
-        if (incident != NULL) {
+        if (incident != NULL && !incident->put_back && put_back_without_source(damage, incident)) {
+            incident->put_back = true;
+        } else if (incident != NULL) {
             sim_fail(scene->world, "X2: %s of %s is not repaired in time: %s", incident->name,
                      cluster_node(scene->cluster, incident->node)->name, incident->pending);
         }

@@ -4,7 +4,8 @@
  * of a block that was zeroed under a read in flight (checkers/excuses.h).
  *
  *     X1 only a replica that was damaged reports damage: there is no false alarm, and damage does not spread
- *     X2 after the storm every damaged replica is in sync again within SCENE_PATIENCE_NS, and has intact files
+ *     X2 after the storm every damaged replica is in sync again within SCENE_PATIENCE_NS, and has intact files.
+ *        The operator helps only a sole leader whose damage hides the start of an epoch
  *     X3 a running replica discards no committed record while it may still be elected (C3 of copies.h)
  *
  * Every scene has a struct damage, for X1. */

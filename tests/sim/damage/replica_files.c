@@ -263,11 +263,10 @@ static bool read_error_may_hit_only_copy(const struct target *target, const stru
 }
 
 /* A start takes zeros that end where a batch does for a hole that the write-ahead log has left, and sets later records
- * aside. Promises 1 and 7 cover that only if another replica has them. */
-static bool zeros_may_cost_only_copy(const struct target *target, const struct file_damage *damage, uint64_t to)
+ * aside. Its replay can make any zeros end there. Promises 1 and 7 cover that only if another replica has them. */
+static bool zeros_may_cost_only_copy(const struct file_damage *damage)
 {
-    return damage->fault == FAULT_ZEROS && damage->file == REPLICA_ACTIVE_SEGMENT && damage->commits_alone &&
-           to == target->size;
+    return damage->fault == FAULT_ZEROS && damage->file == REPLICA_ACTIVE_SEGMENT && damage->commits_alone;
 }
 
 static bool target_add_flaw(struct target *target, struct file_damage *damage, struct prng *prng)
@@ -292,7 +291,7 @@ static bool target_add_flaw(struct target *target, struct file_damage *damage, s
         flaw.from -= flaw.from % block;
         flaw.to = flaw.from + block < target->size ? flaw.from + block : target->size;
         if (is_zero(target->inode, flaw.from, flaw.to) || read_error_may_hit_only_copy(target, damage, flaw.from) ||
-            zeros_may_cost_only_copy(target, damage, flaw.to)) {
+            zeros_may_cost_only_copy(damage)) {
             return false;
         }
     }
@@ -434,6 +433,13 @@ bool replica_files_damage(struct file_damage *damage)
     sim_reached(world, FAULTS[damage->fault]);
     sim_reached(world, damage->node->state == PROCESS_DOWN ? "damage: at rest" : "damage: while running");
     return true;
+}
+
+void replica_files_put_back(const struct sim_process *node, const char *directory)
+{
+    LIST_EACH(link, &names_resolve(disk_root(node->disk), directory)->cached_names) {
+        flaw_replace(&LIST_ENTRY(link, struct sim_name, link)->inode->flaw, 0, UINT64_MAX);
+    }
 }
 
 void replica_files_keep_flaws(const struct sim_process *node, const char *directory)

@@ -56,6 +56,8 @@ struct file_damage {
 bool replica_files_find(const struct sim_process *node, const char *name, char directory[REPLICA_PATH_SIZE]);
 /* Damages a random file of that kind. False: the replica has none to which the fault applies. */
 bool replica_files_damage(struct file_damage *damage);
+/* Removes the flaws in this directory, which must exist, as if its files were put back from a backup. */
+void replica_files_put_back(const struct sim_process *node, const char *directory);
 /* Lets the flaws in the tail of a running replica outlast its process, once a checkpoint covers them. */
 void replica_files_keep_flaws(const struct sim_process *node, const char *directory);
 /* What is wrong with the segments and aborted transaction indexes of a log with the offsets [start, end), or NULL. */
