@@ -611,13 +611,23 @@ static void fetch_state_adopt_producers(struct fetch_state *follow, struct bytes
     }
 }
 
-/* Has a worker record how far the leader has compacted. The records are fetched again afterwards, and if the worker
- * cannot start, that response leads here again. */
-static void fetch_state_inherit_compaction(struct fetch_state *follow, int64_t compacted_end)
+/* Returns whether compaction, here or at the leader, requires a job on the log before a response's records can be
+ * appended. They are then fetched again. Call only if the leader has sent records: before that it may have lost the
+ * same marker, which a copy of its log would no longer show. */
+static bool fetch_state_defers_records(struct fetch_state *follow, int64_t compacted_end)
 {
+    if (partition_lost_compacted_marker(follow->partition)) {
+        fetch_state_refetch_compacted(follow);
+        return true;
+    }
+    if (!partition_must_inherit_compaction(follow->partition, compacted_end)) {
+        return false;
+    }
     fetch_state_pause(follow);
+    /* If the job cannot start now, the next response leads here again. */
     (void)replica_set_cut(follow->fetchers->options.replicas, follow->partition,
                           &(struct replica_cut){.reason = DISCARD_NOTHING, .compacted_end = compacted_end});
+    return true;
 }
 
 /* Handles a response for a log whose repair is due, or was when the request was sent: replica_repair.h. */
@@ -706,16 +716,10 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         fetch_state_recopy(follow, result->purged_end, result->recopy_epoch);
         return;
     }
-    /* Not before the leader sends records: it may have the same loss, which a copy of its log would no longer show. */
-    if (result->records.size > 0 && partition_lost_compacted_marker(partition)) {
-        fetch_state_refetch_compacted(follow);
-        return;
-    }
-    if (result->records.size > 0 && partition_must_inherit_compaction(partition, result->compacted_end)) {
-        fetch_state_inherit_compaction(follow, result->compacted_end);
-        return;
-    }
     if (result->records.size > 0) {
+        if (fetch_state_defers_records(follow, result->compacted_end)) {
+            return;
+        }
         fetch_state_take_records(follow, result);
     }
     /* A response without records only updates the high watermark, and the partition's fetch stays pending at the
