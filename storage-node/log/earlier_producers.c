@@ -56,6 +56,7 @@ enum status log_write_earlier_producers(struct partition_log *log, int64_t offse
     bool released = false;
 
     ASSERT(!partition_log_forgot_producers(log));
+    log_drop_doubtful_producers(log, offset);
     buffer_init(&contents);
     partition_log_encode_earlier_producers(log, offset, SIZE_MAX, &contents);
     enum status status = segment_write_part(&log->files, offset, SEGMENT_PRODUCERS, buffer_bytes(&contents));

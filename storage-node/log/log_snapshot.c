@@ -306,22 +306,22 @@ static enum status log_load_snapshot(struct partition_log *log, int64_t snapshot
     return status;
 }
 
-/* If the last batches are destroyed, a replay ends with sequences that their producers may have passed. A repair
- * replays again. But if retention deletes the damage first, those sequences would stay, and refuse the producers for
- * ever. A transactional producer recovers by itself, with a new epoch. */
+/* If the last batches are destroyed, a replay ends with sequences that their producers may have passed. Without a
+ * repair, those would refuse the producers for ever. A transactional producer recovers by itself, with a new epoch. */
 static void log_doubt_sequences(struct partition_log *log)
 {
     struct log_damage damage;
 
     if (partition_log_damage(log, &damage) && damage.to >= log->log_end && damage.kind != DAMAGE_UNREADABLE) {
-        producer_state_forget_idempotent(&log->producers);
+        producer_state_forget_idempotent(&log->producers, log->log_end);
     }
 }
 
-void log_end_skipped_transactions(struct partition_log *log)
+void log_drop_doubtful_producers(struct partition_log *log, int64_t start)
 {
-    if (log->integrity.skipped_damage && !partition_log_damage(log, NULL)) {
-        producer_state_end_transactions_before(&log->producers, log->log_start);
+    if (log->integrity.skipped_damage && log_damage_from(log, start) == NULL) {
+        producer_state_end_transactions_before(&log->producers, start);
+        producer_state_forget_idempotent(&log->producers, start);
         log->integrity.skipped_damage = false;
     }
 }
@@ -357,7 +357,7 @@ enum status log_load_producers_from(struct partition_log *log, const struct log_
     status = log_scan_producers(log, from, (struct space){headers, sizeof(headers)});
     producer_state_commit(&log->producers);
     log_doubt_sequences(log);
-    log_end_skipped_transactions(log);
+    log_drop_doubtful_producers(log, log->log_start);
     return status;
 }
 

@@ -102,6 +102,7 @@ else()
     sim_seeds(search registry 1..60)
     sim_seeds(search tier 1..40 41..80)
     sim_seeds(search tier 687..687) # retention deletes the damage that hid a transaction's marker from a follower
+    sim_seeds(search tier 946..946) # retention deletes the damage that hid a producer's last batch
     sim_seeds(search tier 1000..1000) # an expired segment is damaged before its file is deleted
     sim_seeds(search tier 1520..1520) # the clocks are put forward while a scheduled record waits
     sim_seeds(search tier 812000698..812000698) # one response makes a damaged follower due, and pauses it

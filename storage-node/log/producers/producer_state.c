@@ -464,14 +464,14 @@ static bool producer_forget_copied(struct producer *producer, int64_t copied_end
     return producer->batch_count > 0 || producer_has_had_transaction(producer);
 }
 
-void producer_state_forget_idempotent(struct producer_state *state)
+void producer_state_forget_idempotent(struct producer_state *state, int64_t offset)
 {
     struct producer *producer;
     size_t at = 0;
 
-    ASSERT(state->undo_count == 0);
     while ((producer = map_next(&state->producers, &at)) != NULL) {
-        if (!producer_has_had_transaction(producer)) {
+        if (!producer_has_had_transaction(producer) && producer->touched_turn != state->turn &&
+            producer_state_last_offset(state, producer->id) < offset) {
             producer_remove(state, producer);
             at--; /* removal moves later entries back over the hole */
         }

@@ -127,8 +127,9 @@ void producer_state_rollback(struct producer_state *state);
 /* Forgets producers without a transaction that appended nothing for `expiry_ms`. Looks at PRODUCERS_PER_STEP of them at
  * most, the next call at those behind them, and returns at how many. */
 size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int64_t expiry_ms);
-/* Forgets every producer that has never had a transaction here, so that its next batch may have any sequence. */
-void producer_state_forget_idempotent(struct producer_state *state);
+/* Forgets every producer that has had no transaction here, and no batch from `offset` on, so that its next batch may
+ * have any sequence. A producer with uncommitted changes stays. */
+void producer_state_forget_idempotent(struct producer_state *state, int64_t offset);
 /* Ends, without an outcome, each open transaction that has no batch at or after `offset`. */
 void producer_state_end_transactions_before(struct producer_state *state, int64_t offset);
 /* See partition_log_forget_copied in log/markers.h. */

@@ -845,6 +845,44 @@ static void a_transaction_does_not_outlive_the_damage_that_hid_its_marker(void *
     }
 }
 
+static enum append_verdict append_sequence(struct world *world, int32_t sequence)
+{
+    struct batch_recipe made = recipe_of_producer(7, 0, sequence, 1);
+
+    made.value_size = 100;
+    const enum append_verdict verdict = world_append(world, &made, NULL);
+
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    return verdict;
+}
+
+static void a_producer_goes_on_after_the_damage_with_its_last_batch_is_deleted(void **state)
+{
+    struct world *world = *state;
+
+    for (int round = 0; round < 2 * STOP_COUNT; round++) {
+        const enum stop how = (enum stop)(round / 2);
+
+        begin(world);
+        assert_int_equal(append_sequence(world, 0), APPEND_OK);
+        assert_int_equal(append_sequence(world, 1), APPEND_OK);
+        world_fill(world, SEGMENT_RECORDS, 100);
+        stop(world, STOP_NONE);
+        flip(world, 1, 48);
+        scrub(world, 1 << 20);
+        stop(world, STOP_POWER);
+        remove_part(world, SEGMENT_RECORDS, SEGMENT_SNAPSHOT);
+        world->config.tiered = round % 2 == 1; /* such a log stores its earlier producers first */
+        start_as_leader(world, STOP_POWER);
+        assert_true(partition_log_retain_by(world->log, (struct retention_limits){.ms = -1, .bytes = 1},
+                                            world->wall_ms, SEGMENT_RECORDS, &(struct log_expired){0}));
+        world_work(world);
+        stop(world, how);
+        start_as_leader(world, how);
+        assert_int_equal(append_sequence(world, 2), APPEND_OK);
+    }
+}
+
 static void a_marker_that_is_readable_again_ends_its_transaction(void **state)
 {
     struct world *world = *state;
@@ -909,6 +947,7 @@ int main(void)
         TEST(a_segment_that_is_put_back_gets_its_transaction_index_again),
         TEST(a_lost_marker_does_not_open_its_transaction_again),
         TEST(a_transaction_does_not_outlive_the_damage_that_hid_its_marker),
+        TEST(a_producer_goes_on_after_the_damage_with_its_last_batch_is_deleted),
         TEST(a_marker_that_is_readable_again_ends_its_transaction),
     };
 
