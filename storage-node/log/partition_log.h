@@ -54,6 +54,7 @@ struct partition_log_options {
     int64_t log_start_offset; /* from log-start-offset-checkpoint, 0 if none */
     bool clean;               /* the directory was shut down cleanly: nothing to scan */
     bool kept;                /* else: what was written is there, durable or not; only the writing process has died */
+    bool reopened;            /* this process has had the log open, so log_start_offset is exact */
     bool taken;               /* a directory that does not say whose it is, empty or not, is somebody else's: EXISTS */
     bool fresh;               /* nothing of this name is on the disk: the call makes and reads nothing */
     /* The checkpoints on the disk may describe an earlier log of this partition, which was deleted. The open creates

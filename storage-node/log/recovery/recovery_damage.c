@@ -68,12 +68,12 @@ static int64_t recovery_infer_start_mark(struct recovery *recovery)
 {
     /* A log that an earlier release wrote has no marks at all, and its checkpoint may lag behind its retention.
      * Compaction removes the marks of segments, however, so their absence from a compacted log shows nothing. */
-    const bool marked = recovery->marks.size > 0 || recovery->log->config.compact;
+    const bool lags = recovery->marks.size == 0 && !recovery->log->config.compact && !recovery->options->reopened;
     const int64_t first = recovery->segments.count > 0 ? recovery->segments.offsets[0] : 0;
     int64_t start = recovery->options->log_start_offset;
     size_t deleted = recovery->hidden.count;
 
-    if (!marked || first <= start) {
+    if (lags || first <= start) {
         return OFFSET_NONE;
     }
     /* A power failure can undo the creation of the mark, but then the deleted segments are still there. */

@@ -785,6 +785,7 @@ bool replica_set_cut(struct replica_set *set, struct partition *partition, const
                                (struct replica_options){.known_end = partition_kept_end(partition), .kept = true});
     partition_log_detach(log);
     job->log = log;
+    job->options.reopened = true;
     job->action = action;
     job->aside_offset = cut->reason == DISCARD_DIVERGED ? cut->offset : unique_offset;
     job->source_epoch = partition->role.leader_epoch;

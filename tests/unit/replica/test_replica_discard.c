@@ -225,6 +225,28 @@ static void a_leader_whose_log_has_shrunk_does_not_go_on(void **state)
     assert_true(fixture->records_lost == 1 && !fixture->loss_refusable);
 }
 
+static void note_mark(void *context, const char *name, enum disk_kind kind UNUSED)
+{
+    char path[DISK_PATH_MAX] = {0};
+
+    if (strstr(name, ".millrace_") == name) {
+        assert_int_equal(path_join("/data/events-3", name, path), STATUS_OK);
+        buffer_append(context, path, sizeof(path));
+    }
+}
+
+static void remove_marks(struct disk *disk)
+{
+    struct buffer marks = {0};
+
+    assert_int_equal(disk_list(disk, "/data/events-3", note_mark, &marks), STATUS_OK);
+    for (size_t at = 0; at < marks.size; at += DISK_PATH_MAX) {
+        assert_int_equal(disk_remove(disk, (const char *)marks.data + at), STATUS_OK);
+    }
+    buffer_deinit(&marks);
+}
+
+/* Without its marks, the directory looks like one in which an early release has applied the retention. */
 static void a_log_that_is_opened_again_keeps_its_start(void **state)
 {
     struct fixture *fixture = *state;
@@ -236,8 +258,7 @@ static void a_log_that_is_opened_again_keeps_its_start(void **state)
 
     partition_set_role(partition, &role);
     assert_int_equal(disk_remove(&fixture->disk.disk, FIRST_SEGMENT), STATUS_OK);
-    assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/.millrace_start.00000000000000000000"),
-                     STATUS_OK);
+    remove_marks(&fixture->disk.disk);
     cut(fixture, (struct replica_cut){.reason = DISCARD_NOTHING});
     assert_int_equal(partition_log_start_offset(partition->log), 0);
     assert_true(partition_log_damage(partition->log, NULL));
