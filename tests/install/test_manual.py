@@ -25,9 +25,10 @@ NAMES = ["millrace.1", "millrace.properties.5", "millrace-controller.8", "millra
 
 
 def run(*command, **more):
-    environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", HOME="/nonexistent", TERM="dumb")
-    return subprocess.run(command, capture_output=True, text=True, check=True, env=environment, timeout=120,
-                          **more).stdout
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home:  # fish creates its folders there
+        environment = dict(os.environ, PATH=f"{BIN}:{os.environ['PATH']}", HOME=home, TERM="dumb")
+        return subprocess.run(command, capture_output=True, text=True, check=True, env=environment, timeout=120,
+                              **more).stdout
 
 
 def table():

@@ -61,7 +61,8 @@ def a_bad_row_sends_nothing(site):
     site.says(1, 'nothing was sent', *words, site.file('good.csv', table(rows[:2])), 'missing.csv')
     site.says(1, 'line 2: the record is larger', 'produce', 'none', '--csv', given='a\n' + 'x' * 2_000_000)
     site.says(1, 'line 2: the key', 'produce', 'none', '--key-field', 'id', site.file('bad.jsonl', '{"id": 1}\n{}\n'))
-    with site.running(*words, site.file('large.csv', table(rows)), TMPDIR='/nonexistent') as process:
+    large = site.file('large.csv', table(rows))
+    with site.running(*words, large, TMPDIR=f'{large}.missing') as process:
         expect_in('the hint', 'set TMPDIR', process.stdout.read())
         expect('the exit code without a temporary directory', 1, process.wait(HANG_SECONDS))
     expect('the records', '', site.run('consume', 'none', '--exit', '--quiet'))
