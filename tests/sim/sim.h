@@ -80,10 +80,10 @@ uint64_t sim_between(struct sim_world *world, uint64_t least, uint64_t most);
  * trips between the farthest sites and as many slow syncs. With one site and no slow disk it is unchanged. */
 #define SIM_ROUNDS_PER_SECOND 5
 uint64_t sim_bound_ns(const struct sim_world *world, uint64_t near_ns);
+int32_t sim_bound_ms(const struct sim_world *world, int32_t near_ms);
 /* How long the workers' running jobs still take. A job does all its work when it begins, so it pays for a slow disk in
  * full even if the disk recovers meanwhile. */
 uint64_t sim_jobs_left_ns(const struct sim_world *world);
-int32_t sim_bound_ms(const struct sim_world *world, int32_t near_ms);
 
 void sim_run_for(struct sim_world *world, uint64_t duration_ns);
 /* Runs until `reached` (asked after every event) says so; false if `limit_ns` passed before, or the run has failed. */

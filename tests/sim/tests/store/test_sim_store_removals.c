@@ -659,12 +659,12 @@ static void start_waiting_deletion(struct rig *rig)
     finish_job(rig);
 }
 
-/* The second client is another process, since one connection keeps its requests in order. */
 static void slow_store_down(struct site *site, uint64_t delay_ns)
 {
     sim_store_faults_set(site->store, &(struct sim_store_faults){.slow_per_million = 1000000, .slow_ns = delay_ns});
 }
 
+/* The second client is another process, since one connection keeps its requests in order. */
 static void a_waiting_deletion_spares_a_new_topic_of_the_same_name(void **state)
 {
     struct site *site = *state;

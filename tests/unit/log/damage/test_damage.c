@@ -690,27 +690,31 @@ static void a_scrub_checks_an_index_without_a_checksum_against_the_markers(void 
     assert_false(partition_log_needs_reindex(world->log));
 }
 
+static enum append_verdict append_sequence(struct world *world, int32_t sequence)
+{
+    struct batch_recipe made = recipe_of_producer(7, 0, sequence, 1);
+
+    made.value_size = 100;
+    const enum append_verdict verdict = world_append(world, &made, NULL);
+
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    return verdict;
+}
+
 static void a_producer_goes_on_after_its_last_batch_is_destroyed(void **state)
 {
     struct world *world = *state;
-    struct batch_recipe made;
 
     begin(world);
-    for (int32_t sequence = 0; sequence < 2; sequence++) {
-        made = recipe_of_producer(7, 0, sequence, 1);
-        made.value_size = 100;
-        assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
-        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
-    }
+    assert_int_equal(append_sequence(world, 0), APPEND_OK);
+    assert_int_equal(append_sequence(world, 1), APPEND_OK);
     stop(world, STOP_NONE);
     flip(world, 1, 48);
     scrub(world, 1 << 20);
     stop(world, STOP_POWER);
     start_as_leader(world, STOP_POWER);
     assert_true(partition_log_damage(world->log, NULL));
-    made = recipe_of_producer(7, 0, 2, 1);
-    assert_int_equal(world_append(world, &made, NULL), APPEND_OK);
-    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    assert_int_equal(append_sequence(world, 2), APPEND_OK);
 }
 
 static void a_copy_whose_index_is_older_than_its_last_abort_is_reindexed(void **state)
@@ -843,17 +847,6 @@ static void a_transaction_does_not_outlive_the_damage_that_hid_its_marker(void *
         assert_false(partition_log_damage(world->log, NULL));
         assert_int_equal(first_unstable(world), OFFSET_NONE);
     }
-}
-
-static enum append_verdict append_sequence(struct world *world, int32_t sequence)
-{
-    struct batch_recipe made = recipe_of_producer(7, 0, sequence, 1);
-
-    made.value_size = 100;
-    const enum append_verdict verdict = world_append(world, &made, NULL);
-
-    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
-    return verdict;
 }
 
 static void a_producer_goes_on_after_the_damage_with_its_last_batch_is_deleted(void **state)
