@@ -829,7 +829,7 @@ const struct command command_table[] = {
     {"log dump", "FILE...", 1, ARGUMENTS_ANY, "Print the batches of segment files, without a server", NULL,
      log_dump_options, log_examples, log_dump_command},
     {"log export", "LOG-DIR...", 1, ARGUMENTS_ANY, "Print the records that a node has set aside, as JSON lines",
-     "A node sets records aside that a reversal or an unclean election has taken from a partition.\n"
+     "A node sets records aside that a mirror or an unclean election has taken from a partition.\n"
      "The records of aborted transactions are left out.",
      log_export_options, log_export_examples, log_export_command},
     {"log verify", "FILE...", 1, ARGUMENTS_ANY, "Check segment files and their indexes, without a server", NULL, NULL,

@@ -368,7 +368,7 @@ static const struct problem_kind PROBLEM_KINDS[PROBLEM_COUNT] = {
         "backup.md#repairing-the-store"},
     [PROBLEM_REMOVED_WITHOUT_BACKUP] = {
         "removed_without_backup", PROBLEM_NOTICE, PROBLEM_OF_CLUSTER, 0,
-        "Removed records were deleted before their backup: a disk needed the room, or backups were turned off.",
+        "Removed records got no backup: a disk needed the room, backups were turned off, or a mirror set them aside.",
         "restore an earlier backup if you need them; millrace store repair ends this notice",
         "backup.md#undoing-a-removal"},
     [PROBLEM_STORE_BACKUP_FAILED] = {

@@ -166,8 +166,8 @@ static void problems_add_backup_notices(struct problems *problems, const struct 
     }
     if (given_up.size > 0) {
         problems_add(problems, PROBLEM_REMOVED_WITHOUT_BACKUP,
-                     "removed records of %.*s left the disks without a backup of their own, so only earlier backups "
-                     "may have them: millrace store repair ends this notice",
+                     "removed records of %.*s have no backup of their own, so only earlier backups or records that "
+                     "were set aside may have them: millrace store repair ends this notice",
                      STRING_ARGS(given_up));
     }
 }
