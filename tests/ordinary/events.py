@@ -1,6 +1,5 @@
 """The events. Each takes the team, uses only the manual's commands, and ends with all servers started and the
 applications on the primary. `Team.verify` runs after each."""
-import contextlib
 import itertools
 import json
 import pathlib
@@ -11,7 +10,15 @@ from cluster import await_equal, wait_until
 from ledger import GROUP, ONE_IN_SYNC, PARTITIONS, PLAIN, TIERED, TOPICS, TRANSACTIONAL
 from machines import cut_power, kill, stop
 from mirror_pair import Side
-from mistakes import MISTAKES, deleted_topic, emptied_topic, mistyped_retention
+from mistakes import (
+    MISTAKES,
+    deleted_topic,
+    emptied_topic,
+    mirror_verdict,
+    mistyped_retention,
+    removal_awaits_backup,
+    start_offsets,
+)
 from ports import free_port
 from processes import BIN
 from secured_site import SecuredSite
@@ -180,21 +187,37 @@ def trims(team):
     ledger.starts |= starts
 
 
-@contextlib.contextmanager
-def accepted_overtakings(team):
-    """A mistake may delete records that the standby has yet to mirror."""
-    def overtakings():
-        return sum(len(node.says(f'event=mirror_overtaken topic={TRANSACTIONAL} ')) for node in team.standby.nodes)
+def overtakings(team):
+    """How often a mistake has deleted records that the standby had yet to mirror."""
+    team.compare(team.standby)  # a standby that lags can still be overtaken
+    return sum(len(node.says(f'event=mirror_overtaken topic={TRANSACTIONAL} ')) for node in team.standby.nodes)
 
-    before = overtakings()
-    yield
-    if overtakings() > before:
-        team.accept_mirror_loss()
+
+def log_directories(site):
+    return [pathlib.Path(directory) for node in site.nodes for directory in str(node.settings['log.dirs']).split(',')]
+
+
+def export_overtaken_records(site):
+    """Without the store, an overtaken mirror sets aside the records that it had (decision 98). Does what the notices
+    then say, and returns the partition and offset of each record."""
+    directories = log_directories(site)
+    tails = [tail for directory in directories for tail in directory.glob(f'{TRANSACTIONAL}-*-tail-stray')]
+    if not tails:
+        return set()
+    # The export fails if the directories have only transaction markers.
+    records = map(json.loads, site.attempt('log', 'export', *directories).stdout.splitlines())
+    for tail in tails:
+        shutil.rmtree(tail)
+    site.run('store', 'backup')
+    wait_until('the notice of each partition', HANG_SECONDS, lambda: not removal_awaits_backup(site))
+    site.run('store', 'repair', '--yes')
+    return {(record['partition'], record['offset']) for record in records}
 
 
 def mistakes(team):
     """During a rolling restart, each mistake of the runbook is made and undone, and nobody is paged."""
-    with accepted_overtakings(team), team.prometheus.no_page():
+    before = overtakings(team)
+    with team.prometheus.no_page():
         for machine, mistake in zip(itertools.cycle(team.shuffled(team.primary.machines)), team.shuffled(MISTAKES)):
             for server in machine.servers:
                 stop(server)
@@ -203,6 +226,8 @@ def mistakes(team):
                 server.start()
             undo()
             team.primary.await_healthy()
+    if overtakings(team) > before:
+        team.accept_mirror_loss()
 
 
 def mistakes_without_store(team):
@@ -211,17 +236,42 @@ def mistakes_without_store(team):
         return all(len(partition['isr']) == len(partition['replicas'])
                    for topic in json.loads(output)['topics'] for partition in topic['partitions'])
 
-    with accepted_overtakings(team):
-        with team.store.stopped():
-            undos = [deleted_topic(team), team.chance.choice([emptied_topic, mistyped_retention])(team)]
-            for server in team.shuffled(team.primary.servers):
-                stop(server)
-                team.workload.progress()
-                server.start()
-                team.primary.run_until_done('topic', 'describe', *TOPICS, '-o', 'json', accepts=is_in_sync)
-        for undo in reversed(undos):
-            undo()
-        team.primary.await_healthy()
+    before = overtakings(team)
+    with team.store.stopped():
+        undos = [deleted_topic(team), team.chance.choice([emptied_topic, mistyped_retention])(team)]
+        for server in team.shuffled(team.primary.servers):
+            stop(server)
+            team.workload.progress()
+            server.start()
+            team.primary.run_until_done('topic', 'describe', *TOPICS, '-o', 'json', accepts=is_in_sync)
+    for undo in reversed(undos):
+        undo()
+    team.primary.await_healthy()
+    if overtakings(team) > before:
+        export_overtaken_records(team.standby)
+        team.accept_mirror_loss()
+
+
+def overtaken_without_store(team):
+    """A topic is emptied while the standby lags and the store is down. The standby keeps what it had mirrored."""
+    standby, workload = team.standby, team.workload
+    with team.store.stopped():
+        workload.progress()
+        with workload.lock:
+            ends = [[TRANSACTIONAL, number, workload.ledger.records[TRANSACTIONAL, number][-1].offset + 1]
+                    for number in range(PARTITIONS)]
+        mirrored = {(number, record.offset) for (_, number), records in workload.read(standby, ends).items()
+                    for record in records}
+        standby.run('mirror', 'pause', 'primary', TRANSACTIONAL)
+        await_equal('the mirror', 'paused', lambda: mirror_verdict(standby, TRANSACTIONAL))
+        workload.progress()
+        undo = emptied_topic(team)
+        standby.run('mirror', 'resume', 'primary', TRANSACTIONAL)
+        await_equal('the start offsets', start_offsets(team.primary), lambda: start_offsets(standby))
+    undo()
+    team.compare(standby)
+    expect('mirrored records that were not set aside', set(), mirrored - export_overtaken_records(standby))
+    team.accept_mirror_loss()
 
 
 def store_key(team):
@@ -284,13 +334,12 @@ def follow(site, source):
 
 def export_discarded_records(site):
     """A tiered topic has no backups, so a reversal sets aside its records that the other site never got."""
-    for node in site.nodes:
-        for directory in str(node.settings['log.dirs']).split(','):
-            tails = list(pathlib.Path(directory).glob('*-tail-stray'))
-            if tails:
-                expect_in('the export', f'"topic":"{TIERED}"', site.run('log', 'export', directory))
-            for tail in tails:
-                shutil.rmtree(tail)
+    for directory in log_directories(site):
+        tails = list(directory.glob('*-tail-stray'))
+        if tails:
+            expect_in('the export', f'"topic":"{TIERED}"', site.run('log', 'export', directory))
+        for tail in tails:
+            shutil.rmtree(tail)
 
 
 def failover(team):
@@ -376,8 +425,8 @@ def restore(team):
 
 
 IN_ANY_ORDER = [restarts, kills, reboots, shutdown, power_failure, new_disk, moved_directories, new_addresses,
-                full_disk, hung_disk, slow_disk, trims, mistakes, mistakes_without_store, new_topics,
-                idle_applications, store_key, new_credentials, failover]
+                full_disk, hung_disk, slow_disk, trims, mistakes, mistakes_without_store, overtaken_without_store,
+                new_topics, idle_applications, store_key, new_credentials, failover]
 BY_NAME = {event.__name__: event for event in (upgrade, *IN_ANY_ORDER, restore)}
 
 

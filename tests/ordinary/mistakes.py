@@ -29,6 +29,10 @@ def removals(site):
     return [(removal['name'], removal['offsets']) for removal in reversed(describe(site)['backup']['removals'])]
 
 
+def removal_awaits_backup(site):
+    return any(removal['kept_ms'] is None for removal in describe(site)['backup']['removals'])
+
+
 def mirror_verdict(site, topic):
     mirrors = json.loads(site.poll('mirror', 'status', '-o', 'json').stdout or '{}').get('topics', [])
     return next((mirror['verdict'] for mirror in mirrors if mirror['name'] == topic), None)
