@@ -189,8 +189,12 @@ def trims(team):
 
 def overtakings(team):
     """How often a mistake has deleted records that the standby had yet to mirror."""
-    team.compare(team.standby)  # a standby that lags can still be overtaken
     return sum(len(node.says(f'event=mirror_overtaken topic={TRANSACTIONAL} ')) for node in team.standby.nodes)
+
+
+def was_overtaken(team, overtakings_before):
+    team.compare(team.standby)  # a standby that lags can still be overtaken
+    return overtakings(team) > overtakings_before
 
 
 def log_directories(site):
@@ -226,7 +230,7 @@ def mistakes(team):
                 server.start()
             undo()
             team.primary.await_healthy()
-    if overtakings(team) > before:
+    if was_overtaken(team, before):
         team.accept_mirror_loss()
 
 
@@ -247,7 +251,7 @@ def mistakes_without_store(team):
     for undo in reversed(undos):
         undo()
     team.primary.await_healthy()
-    if overtakings(team) > before:
+    if was_overtaken(team, before):
         export_overtaken_records(team.standby)
         team.accept_mirror_loss()
 
